@@ -116,6 +116,8 @@ type BackupStatus struct {
 	UnreadableSince time.Time `json:"unreadableSince,omitzero"`
 	// Damage says what that task has found, until a full backup is complete.
 	Damage string `json:"damage,omitempty"`
+	// Drops are the deletions that wait for a backup, and the latest ones that have ended.
+	Drops []Drop `json:"drops,omitempty"`
 
 	Snapshot        time.Time `json:"snapshot,omitzero"`         // time of the last etcd snapshot
 	SnapshotProblem string    `json:"snapshotProblem,omitempty"` // why there is no newer one
@@ -249,7 +251,7 @@ func (c *Client) FullBackup(ctx context.Context) (BackupTask, error) {
 	return ask[BackupTask](ctx, c, "take a full backup", http.MethodPost, PathBackupFull, struct{}{})
 }
 
-// CancelBackup ends the backup that is running, and returns its task.
+// CancelBackup ends the backup that is running, and returns its task. It also ends each Drop, so that writers continue.
 func (c *Client) CancelBackup(ctx context.Context) (BackupTask, error) {
 	return ask[BackupTask](ctx, c, "cancel the backup", http.MethodPost, PathBackupCancel, struct{}{})
 }

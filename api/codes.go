@@ -125,6 +125,8 @@ var (
 	CodeBackupOldDump         = define("backup-old-dump", AboutStack, SeverityNote)
 	CodeBackupOverdue         = define("backup-overdue", AboutStack, SeverityDegraded)
 	CodeBackupUnchecked       = define("backup-unchecked", AboutStack, SeverityDegraded)
+	CodeStackClosed           = define("stack-closed", AboutStack, SeverityDown)        // by `devctl destroy`
+	CodeDropping              = define("dropping", AboutStack, SeverityNote)            // a server is saved before its deletion
 	CodeSnapshotFailed        = define("snapshot-failed", AboutStack, SeverityDegraded) // of etcd
 	CodePostgresBackupsBehind = define("postgres-backups-behind", AboutPostgres, SeverityDegraded)
 	CodeRecoveryIncomplete    = define("recovery-incomplete", AboutStack, SeverityDegraded)

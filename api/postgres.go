@@ -280,7 +280,7 @@ func (c *Client) Promote(ctx context.Context, req SwitchoverRequest) error {
 	return wrap("promote a member", c.call(ctx, http.MethodPost, PathPostgresPromotion, req, &struct{}{}))
 }
 
-// DeletePostgres deletes a PostgreSQL server and its data. It returns before they are gone.
+// DeletePostgres starts the Drop of a PostgreSQL server. The server stays if its data cannot be saved.
 func (c *Client) DeletePostgres(ctx context.Context, name string) error {
 	return wrap("delete PostgreSQL server", c.call(ctx, http.MethodDelete, PathPostgres+"?name="+url.QueryEscape(name), struct{}{}, &struct{}{}))
 }

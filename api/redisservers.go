@@ -238,7 +238,7 @@ func (c *Client) ServersNeeding(ctx context.Context, node string) ([]RedisServer
 	return ask[[]RedisServerStatus](ctx, c, "find the Redis servers that need "+node, http.MethodGet, path, nil)
 }
 
-// DeleteRedis deletes a Redis server and its data. It returns before they are gone.
+// DeleteRedis starts the Drop of a Redis server. The server stays if its data cannot be saved.
 func (c *Client) DeleteRedis(ctx context.Context, name string) error {
 	return wrap("delete Redis server "+name, c.call(ctx, http.MethodDelete, PathRedis+"?name="+url.QueryEscape(name), struct{}{}, &struct{}{}))
 }

@@ -48,6 +48,8 @@ type StackFacts struct {
 
 	// The rest only holds for a moment. Previews do not get it, because they show where a deployment ends.
 
+	// Closed is the data that is about to be deleted. No port leads to it, and a closed stack runs no services.
+	Closed []DropSubject `json:"-"`
 	// Runs are due now.
 	Runs []Run `json:"-"`
 	// Suspects are nodes that are probably lost, although their records are still there. Only the leader knows them.

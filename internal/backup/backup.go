@@ -40,6 +40,8 @@ type Info struct {
 	Secrets *api.SealedSecrets `json:"secrets,omitempty"`
 	// Stopped are the services that a user had stopped.
 	Stopped []string `json:"stopped,omitempty"`
+	// Unused marks the last backup of a stack whose services never worked. A new stack may replace it.
+	Unused bool `json:"unused,omitempty"`
 	// OldDumps are the services whose backup command did not run. Their volumes have the dump of an earlier backup.
 	OldDumps []string `json:"oldDumps,omitempty"`
 	// Images are those that the services ran. They are nil before version 0.5.

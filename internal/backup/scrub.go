@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"time"
 
 	"devctl/api"
@@ -30,8 +31,11 @@ const (
 )
 
 // Run reads all that a restore of a backup needs. Its error names the first file that is lost, damaged or unreadable.
-func (s Scrub) Run(ctx context.Context, info Info) error {
-	for _, p := range info.Parts() {
+func (s Scrub) Run(ctx context.Context, info Info) error { return s.Only(ctx, info, info.Parts()) }
+
+// Only is Run for some parts of a backup.
+func (s Scrub) Only(ctx context.Context, info Info, parts []Part) error {
+	for _, p := range parts {
 		err := eachFile(ctx, s, info, p, func(in Info, number int) error {
 			if err := s.retry(ctx, func(ctx context.Context, progress func()) error { return s.file(ctx, in, number, progress) }); err != nil {
 				return fmt.Errorf("read %s: %w", describeFile(p, in, number), err)
@@ -44,6 +48,9 @@ func (s Scrub) Run(ctx context.Context, info Info) error {
 	}
 
 	for _, point := range info.Postgres {
+		if !slices.Contains(parts, PostgresPart.Named(point.Server)) {
+			continue
+		}
 		if err := s.archive(ctx, point); err != nil {
 			return fmt.Errorf("read the %s: %w", PostgresPart.Named(point.Server), err)
 		}

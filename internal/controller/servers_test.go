@@ -145,7 +145,7 @@ func TestRedisServers(t *testing.T) {
 	})
 
 	for _, s := range created {
-		if err := cli.DeleteRedis(t.Context(), s.Name); err != nil {
+		if err := discardRedis(t.Context(), cli, s.Name); err != nil {
 			t.Error(err)
 		}
 	}
@@ -171,7 +171,7 @@ func TestRedisServers(t *testing.T) {
 		}
 		return nil
 	})
-	if err := cli.DeleteRedis(t.Context(), "cache-1"); err == nil || !strings.Contains(err.Error(), `there is no Redis server "cache-1"`) {
+	if err := discardRedis(t.Context(), cli, "cache-1"); err == nil || !strings.Contains(err.Error(), `there is no Redis server "cache-1"`) {
 		t.Errorf("deleted twice: %v", err)
 	}
 	// The time of a server is over.
@@ -331,7 +331,7 @@ func TestMrRedis(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.admin().DeleteRedis(t.Context(), all[len(all)-1].Name); err != nil { // as `devctl redis delete` does
+	if err := discardRedis(t.Context(), c.admin(), all[len(all)-1].Name); err != nil { // as `redis delete --no-backup` does
 		t.Fatal(err)
 	}
 	ask(http.MethodGet, "/v1/STATUS/Cache_1", `"Status":"DELETED"`)

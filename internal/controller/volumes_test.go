@@ -165,9 +165,9 @@ func TestRedisServersOnDisks(t *testing.T) {
 	if err := deploy(); !controllertest.Refused(err, http.StatusConflict, "lost disk vol-2 of data-2 (undo the change in the spec; only if the disk is really lost, run `devctl redis delete cache --no-backup`)") {
 		t.Errorf("with another disk: %v", err)
 	}
-	must(admin.DeleteRedis(t.Context(), "cache"))
+	must(discardRedis(t.Context(), admin, "cache"))
 	must(deploy())
 	runs(1, map[string]string{"queue_redis": "data-1/vol-1", "queue_redis-2": "data-2/vol-3"})
-	must(admin.DeleteRedis(t.Context(), "queue"))
+	must(discardRedis(t.Context(), admin, "queue"))
 	runs(0, nil)
 }

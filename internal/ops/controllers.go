@@ -63,6 +63,8 @@ type BackupAPI interface {
 	Backup(ctx context.Context) (api.BackupTask, error)
 	FullBackup(ctx context.Context) (api.BackupTask, error)
 	CancelBackup(ctx context.Context) (api.BackupTask, error)
+	Drop(ctx context.Context, req api.DropRequest) (api.Drop, error)
+	Drops(ctx context.Context) ([]api.Drop, error)
 	VerifyBackup(ctx context.Context) (api.BackupTask, error)
 	ListBackups(ctx context.Context) ([]api.Backup, error)
 	SetWrappedKey(ctx context.Context, key api.WrappedKey) error
@@ -86,7 +88,6 @@ type Servers interface {
 	CreateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
 	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
 	SwitchoverRedis(ctx context.Context, req api.SwitchoverRequest) error
-	DeleteRedis(ctx context.Context, name string) error
 	RedisUsage(ctx context.Context, server string) (api.RedisUsage, error)
 	ImportRedis(ctx context.Context, server string, open func() (io.ReadCloser, error)) error
 }
@@ -100,5 +101,4 @@ type Databases interface {
 	Switchover(ctx context.Context, req api.SwitchoverRequest) error
 	PlanPromotion(ctx context.Context, name string) (api.PostgresPromotion, error)
 	Promote(ctx context.Context, req api.SwitchoverRequest) error
-	DeletePostgres(ctx context.Context, name string) error
 }

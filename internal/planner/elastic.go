@@ -83,9 +83,10 @@ func withScaled(d api.Target, current []api.Assignment) []api.Service {
 func withStops(d api.Target) []api.Service {
 	services := slices.Clone(d.Services)
 	for i, s := range d.Services {
-		if !s.Control.Stopped {
+		if !s.Control.Stopped && !d.IsClosed(api.WholeStack) {
 			continue
 		}
+		services[i].Control.Stopped = true
 		services[i].Instances = 0
 		for n, other := range services {
 			services[n].DependsOn = slices.DeleteFunc(slices.Clone(other.DependsOn), func(on api.Dependency) bool { return on.Service == s.Name })

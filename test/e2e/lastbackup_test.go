@@ -55,7 +55,19 @@ func TestLastBackup(t *testing.T) {
 	}
 	sql("CREATE TABLE marks AS SELECT 'last commit'")
 	s.must(t, "exec", "web", "--", "sh", "-c", "echo last file >/uploads/late")
+	s.step(t, "deleted servers keep each write", deleteUnderWrites)
+	writer := s.writeToPostgres(t, "shop")
+	s.step(t, "a closed stack opens again", func(t *testing.T, s *stack) {
+		s.must(t, "destroy", "--yes", "--unprotect")
+		if r := s.run(t, "exec", "web", "--", "true"); r.code == 0 {
+			t.Error("the service still runs")
+		}
+		s.must(t, "backup", "cancel")
+		writer.awaitWrite(t)
+		s.awaitOutput(t, "last file", "exec", "web", "--", "cat", "/uploads/late")
+	})
 	destroy("Backed up stack")
+	writer.stop()
 
 	s.must(t, "up", "--yes")
 	refused("would hide backup")
@@ -66,6 +78,7 @@ func TestLastBackup(t *testing.T) {
 	if got != "last commit\nlast file\n" {
 		t.Errorf("the recovered stack has %q", got)
 	}
+	writer.wantAll(t, s.countWrites(t, "shop"))
 
 	docker(t, "stop", "devctl-"+s.name+"-supervisor")
 	docker(t, "kill", "devctl-"+s.name+"-worker-1")

@@ -111,7 +111,7 @@ func (s *stack) visit(ctx context.Context, name string, replicas int) error {
 
 // deleteServer deletes a Redis server, unless it is gone already.
 func (s *stack) deleteServer(ctx context.Context, name string) error {
-	err := s.controllers.DeleteRedis(ctx, name)
+	_, err := s.controllers.Drop(ctx, api.DropRequest{DropSubject: api.DropRedis.Named(name), NoBackup: true})
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Status == http.StatusNotFound { // a repeated request
 		return nil
 	}

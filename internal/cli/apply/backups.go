@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"devctl/api"
@@ -32,6 +33,7 @@ func refuseBurying(ctx context.Context, sess *session.Session, spec *stacks.Spec
 func refuseEarlierBackups(ctx context.Context, sess *session.Session, spec *stacks.Spec) error {
 	catalog := backups.Catalog{Spec: spec, Cloud: sess.Driver(spec.Provider)}
 	kept, err := ops.Ask(ctx, func(ctx context.Context) ([]backup.Info, error) { return catalog.Cloud.Backups(ctx, spec) })
+	kept = slices.DeleteFunc(kept, func(b backup.Info) bool { return b.Unused })
 
 	switch {
 	case len(kept) > 0:

@@ -256,14 +256,20 @@ func newBackupCancelCommand(sess *session.Session) *cobra.Command {
 		Use:   "cancel",
 		Short: "End the backup that the controllers are taking",
 		Long: `Ends the running backup, kills its backup commands, and lets paused services continue. Earlier backups stay.
-If the schedule is due, the controllers try again after 10 minutes.`,
+If the schedule is due, the controllers try again after 10 minutes.
+
+It also ends each deletion that waits for its backup, and starts the services that "destroy" has stopped.`,
 		Example:     `  devctl backup cancel`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return sess.WithControllers(cmd.Context(), func(c session.Cluster, _ *stacks.Outputs) error {
 				task, err := ops.Ask(cmd.Context(), c.CancelBackup)
-				if err == nil {
+				switch {
+				case err != nil:
+				case task.Backup == "":
+					sess.Say("Cancelled the deletion. Services start, and databases take clients again.")
+				default:
 					sess.Say("Cancelled backup %s. %s takes another one.", task.Backup, sess.Command("backup create"))
 				}
 				return err

@@ -21,6 +21,7 @@ type fakeCluster struct {
 	wrapped api.WrappedKey
 
 	fakeDatabases
+	fakeDrops
 	fakeArchives
 	fakeAlarms
 	fakeLogShipping
@@ -99,7 +100,10 @@ func (c *fakeCluster) FullBackup(ctx context.Context) (api.BackupTask, error) {
 	return c.Backup(ctx)
 }
 
-func (c *fakeCluster) CancelBackup(ctx context.Context) (api.BackupTask, error) { return c.Backup(ctx) }
+func (c *fakeCluster) CancelBackup(ctx context.Context) (api.BackupTask, error) {
+	c.Reopened = true
+	return c.Backup(ctx)
+}
 
 func (c *fakeCluster) VerifyBackup(ctx context.Context) (api.BackupTask, error) { return c.Backup(ctx) }
 
@@ -174,11 +178,6 @@ func (c *fakeCluster) RedisServers(_ context.Context, name string) ([]api.RedisS
 
 func (c *fakeCluster) ServersNeeding(context.Context, string) ([]api.RedisServerStatus, error) {
 	return nil, nil
-}
-
-func (c *fakeCluster) DeleteRedis(_ context.Context, name string) error {
-	c.Servers = slices.DeleteFunc(c.Servers, func(s api.RedisServerStatus) bool { return s.Name == name })
-	return nil
 }
 
 func (c *fakeCluster) Grant(_ context.Context, req api.AccessRequest) (api.AccessResponse, error) {

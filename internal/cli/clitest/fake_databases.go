@@ -48,5 +48,3 @@ func (c *fakeDatabases) Promote(_ context.Context, req api.SwitchoverRequest) er
 	c.Promoted = append(c.Promoted, req)
 	return c.DatabaseRefusal
 }
-
-func (c *fakeDatabases) DeletePostgres(context.Context, string) error { return c.DatabaseRefusal }

@@ -2,10 +2,12 @@ package cloudcmd_test
 
 import (
 	"encoding/json"
+	"errors"
 	"testing"
 
 	"devctl/internal/backup"
 	"devctl/internal/cli/clitest"
+	"devctl/internal/engine"
 	"devctl/stacks"
 )
 
@@ -25,4 +27,35 @@ func TestDestroyOnlyPromisesBackupsThatExist(t *testing.T) {
 	info, _ := json.Marshal(backup.Info{Name: name, Time: clitest.Time})
 	a.put(t, "shop-backups", "prod/"+backup.InfoDir+"/"+name+".json", string(info))
 	says("recover creates the stack again with their data")
+}
+
+func TestDestroyNeedsNoBackupWithoutMachines(t *testing.T) {
+	w, _ := newWorld(t, stacks.ProviderAWS, backups)
+	w.Cluster.Statuses = nil
+	w.Env.Present = true
+	w.State.Present = true
+	network := engine.Resource{Type: "aws:ec2/vpc:Vpc", Name: "network"}
+
+	for _, left := range []string{"aws:autoscaling/group:Group", "aws:ebs/volume:Volume"} {
+		w.State.KnownResources = []engine.Resource{network, {Type: left, Name: "data-1"}}
+		w.Run("destroy", "--yes").Want(t, 1, "may have data", "the controllers do not respond")
+	}
+
+	w.State.KnownResources = []engine.Resource{network}
+	w.Run("destroy", "--yes").Want(t, 0, "Removed stack prod")
+}
+
+func TestAnUnusedBackupStopsNoUp(t *testing.T) {
+	w, a := newWorld(t, stacks.ProviderAWS, backups)
+	w.Run("cloud", "setup", "--yes").Want(t, 0)
+	w.Env.StateBasis.Key = "of a stack that exists" // the example's ranges then pass
+	w.Env.Outputs = nil
+	w.Env.Fail = errors.New("the update has started")
+
+	for unused, want := range map[bool]string{false: "of an earlier stack", true: "the update has started"} {
+		name := backup.Name(clitest.Time)
+		info, _ := json.Marshal(backup.Info{Name: name, Time: clitest.Time, Unused: unused})
+		a.put(t, "shop-backups", "prod/"+backup.InfoDir+"/"+name+".json", string(info))
+		w.Run("up", "--yes").Want(t, 1, want)
+	}
 }

@@ -18,7 +18,6 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/kinds"
 	"devctl/internal/ops"
-	"devctl/internal/ops/backups"
 	"devctl/internal/ops/postgresops"
 	"devctl/internal/postgres"
 	"devctl/internal/postgres/dump"
@@ -229,7 +228,9 @@ func newDeleteCommand(sess *session.Session) *cobra.Command {
 		Short: "Delete a PostgreSQL server and its data",
 		Long: `Deletes a server with all its databases, after you have confirmed it. It waits until the name is free again. It refuses
 while a service of a Compose file names the server. Its backups stay, and "postgres restore" brings it back.
-It first archives the last commits, and stops if it cannot, unless you add --no-backup.`,
+
+The controllers first disconnect its clients, archive the last commits, and check the archive. If that fails, nothing is
+deleted, and clients can connect again. --no-backup skips these steps.`,
 		Example: `  devctl postgres delete shop
   devctl postgres delete shop --yes`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
@@ -268,13 +269,7 @@ func runDelete(ctx context.Context, sess *session.Session, name string, noBackup
 
 	show := sess.Display()
 	defer show.Close()
-	if !noBackup {
-		if err := backups.ArchivePostgres(ctx, sess.Stack(c), name); err != nil {
-			err = fmt.Errorf("nothing was deleted: %w", err)
-			return ops.WithNext(err, "%s deletes the data anyway", "postgres delete "+name+" --no-backup")
-		}
-	}
-	if err := postgresops.Delete(ctx, sess.Stack(c), server.PostgresServer, timeout); err != nil {
+	if err := postgresops.Delete(ctx, sess.Stack(c), server.PostgresServer, noBackup, timeout); err != nil {
 		return err
 	}
 	gone.State, gone.Problem, gone.Primary, gone.Copies = "deleted", "", "", []api.PostgresCopy{}

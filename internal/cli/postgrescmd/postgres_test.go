@@ -1,7 +1,6 @@
 package postgrescmd_test
 
 import (
-	"errors"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -63,17 +62,12 @@ func TestCommands(t *testing.T) {
 func TestDeleteStopsWithoutABackup(t *testing.T) {
 	t.Parallel()
 	w := worldWithoutPrimary(t)
-	running := clitest.Status()
-	running.Postgres = []api.PostgresServer{w.Cluster.Database.PostgresServer}
-	running.Postgres[0].Archive = "1"
-	w.Cluster.Statuses = []api.Status{running}
-	w.Cluster.DatabaseRefusal = errors.New("the request to delete has arrived")
+	w.Cluster.Statuses = []api.Status{clitest.Status()}
+	w.Cluster.DropProblem = "it has no primary"
 
 	w.Run("postgres", "delete", "shop", "--yes").Want(t, 1,
 		"nothing was deleted", "it has no primary", "devctl postgres delete shop --no-backup")
 
-	w.Cluster.DatabaseRefusal = nil
-	w.Cluster.Statuses = []api.Status{running, clitest.Status()}
 	w.Run("postgres", "delete", "shop", "--yes", "--no-backup").Want(t, 0, "Deleted")
 }
 

@@ -23,7 +23,6 @@ import (
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/redis/redisservers"
 	"devctl/internal/ops"
-	"devctl/internal/ops/backups"
 	"devctl/internal/ops/redisops"
 	"devctl/internal/redis/sentinel"
 	"devctl/stacks"
@@ -251,8 +250,10 @@ func newRedisDeleteCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a Redis server and its data",
-		Long: `Deletes a Redis server and all its data, after you have confirmed it. If it has keys, the stack takes a backup first.
-The command waits until the name is free again.`,
+		Long: `Deletes a Redis server and all its data, after you have confirmed it. It waits until the name is free again.
+
+The controllers first disconnect its clients. If it has keys, they take a backup and check it. If that fails, nothing is
+deleted, and clients can connect again. --no-backup skips these steps.`,
 		Example: `  devctl redis delete cache
   devctl redis delete cache --yes`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
@@ -365,12 +366,7 @@ func runRedisDelete(ctx context.Context, sess *session.Session, name string, noB
 		}
 		show := sess.Display()
 		defer show.Close()
-		if !noBackup {
-			if err := backups.SaveKeysFirst(ctx, sess.Stack(c), found[0].RedisServer); err != nil {
-				return err
-			}
-		}
-		if err := redisops.Delete(ctx, sess.Stack(c), found[0].RedisServer, timeout); err != nil {
+		if err := redisops.Delete(ctx, sess.Stack(c), found[0].RedisServer, noBackup, timeout); err != nil {
 			return err
 		}
 		gone := api.RedisServerStatus{RedisServer: found[0].RedisServer, State: "deleted", TLS: found[0].TLS}

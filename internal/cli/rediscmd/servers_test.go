@@ -91,8 +91,6 @@ func TestRedisServers(t *testing.T) {
 	}
 	w.Run("redis", "send", "--to", "", "FLUSHALL").Want(t, cmdutil.ExitUsage, "--to is empty")
 	w.Run("-s", "", "redis", "delete", "cache", "--yes").Want(t, cmdutil.ExitUsage, "--stack is empty")
-	w.Run("redis", "delete", "cache", "--yes").Want(t, 1, "nothing was deleted", "--no-backup") // it does not respond
-	w.Cluster.Holding = map[string]api.RedisUsage{"cache": {}, "brief": {}}
 	has(w.Run("redis", "delete", "cache", "--yes").Want(t, 0, "Deleted Redis server cache"))
 	w.Run("redis", "show", "cache").Want(t, 1, "there is no Redis server cache")
 	w.Run("redis", "create", "brief").Want(t, 0)
@@ -157,28 +155,23 @@ func TestRedisConnectOnACloud(t *testing.T) {
 
 func TestDeleteTakesABackupFirst(t *testing.T) {
 	t.Parallel()
-	lacks := func(name string) api.BackupStatus {
-		task := api.BackupTask{Begun: clitest.Time, Ended: clitest.Time, Missing: "it lacks " + name}
-		return api.BackupStatus{Backup: &task, Gap: &api.BackupGap{Parts: []api.MissingPart{{Kind: "redis", Name: name}}}}
-	}
-	failed := api.BackupStatus{Backup: &api.BackupTask{Begun: clitest.Time, Ended: clitest.Time, Problem: "the bucket is full"}}
 	for name, tc := range map[string]struct {
-		keys    int64
-		backups api.BackupStatus
+		problem string
+		old     bool
 		flag    string
 		code    int
 		says    string
 	}{
-		"another server is missing": {keys: 1, backups: lacks("queue"), says: "Backed up stack"},
-		"this server is missing":    {keys: 1, backups: lacks("cache"), code: 1, says: "--no-backup"},
-		"the backup fails":          {keys: 1, backups: failed, code: 1, says: "the bucket is full"},
-		"the user skips it":         {keys: 1, backups: failed, flag: "--no-backup", says: "Deleted"},
-		"it has no keys":            {backups: failed, says: "Deleted"},
+		"it is saved":                {says: "Backed up Redis server cache"},
+		"the backup fails":           {problem: "the bucket is full", code: 1, says: "devctl redis delete cache --no-backup"},
+		"the user skips it":          {problem: "the bucket is full", flag: "--no-backup", says: "Deleted"},
+		"old controllers":            {old: true, code: 1, says: "nothing was deleted"},
+		"old controllers, no backup": {old: true, flag: "--no-backup", says: "Deleted"},
 	} {
-		w, st := clitest.NewWorld(t), clitest.Status()
-		st.Backups = tc.backups
-		w.Cluster.Statuses, w.Cluster.Task = []api.Status{st}, api.BackupTask{Begun: clitest.Time}
-		w.Cluster.Holding = map[string]api.RedisUsage{"cache": {Keys: tc.keys}}
+		w := clitest.NewWorld(t)
+		w.Cluster.Statuses = []api.Status{clitest.Status()}
+		w.Cluster.DropProblem = tc.problem
+		w.Cluster.NoDrops = tc.old
 		w.Cluster.Servers = []api.RedisServerStatus{{RedisServer: api.RedisServer{Name: "cache"}}}
 
 		w.Run(strings.Fields("redis delete cache --yes "+tc.flag)...).Want(t, tc.code, tc.says)

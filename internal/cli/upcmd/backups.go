@@ -6,10 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"devctl/internal/backup"
 	"devctl/internal/cli/apply"
 	"devctl/internal/cli/session"
+	"devctl/internal/cli/view"
+	"devctl/internal/engine"
+	coordinator "devctl/internal/kinds/backups"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
 	"devctl/stacks"
@@ -29,11 +33,30 @@ func planLastBackup(ctx context.Context, sess *session.Session, stack string, sp
 	}
 
 	plan := askForLastBackup(ctx, sess, stack, spec)
+	if plan.Obstacle != nil && !plan.Answered() && hasNoMachines(ctx, sess, spec) {
+		plan.Optional = true
+	}
 	if plan.Obstacle == nil || plan.Optional || ctx.Err() != nil {
 		return plan, ctx.Err()
 	}
 	const text = "stack %q may have data%s, and cannot take a last backup: %w"
 	return plan, refuseLoss(sess, fmt.Errorf(text, stack, afterLatestBackup(ctx, sess), plan.Obstacle))
+}
+
+// hasNoMachines reports whether the state of a cloud stack is known to have neither machines nor disks. spec may be nil.
+func hasNoMachines(ctx context.Context, sess *session.Session, spec *stacks.Spec) bool {
+	if spec == nil {
+		return false
+	}
+	types := sess.Driver(spec.Provider).WithData
+	state, err := sess.State(ctx, spec.Stack, false)
+	if err != nil || len(types) == 0 || !state.Exists() {
+		return false
+	}
+
+	all, err := state.Resources(ctx)
+	hasData := func(r engine.Resource) bool { return slices.Contains(types, r.Type) }
+	return err == nil && len(all) > 0 && !slices.ContainsFunc(all, hasData)
 }
 
 // afterLatestBackup names the latest backup for an error, if there is one. An interrupted destroy may have taken it.
@@ -89,13 +112,18 @@ func refuseLoss(sess *session.Session, why error) error {
 }
 
 // takeLastBackup returns an error if destroy must stop.
-func takeLastBackup(ctx context.Context, sess *session.Session, stack string, plan backups.LastBackup, opts destroyOptions) error {
+func takeLastBackup(ctx context.Context, sess *session.Session, stack string, spec *stacks.Spec, plan backups.LastBackup, opts destroyOptions) error {
 	if !plan.Answered() {
 		return nil
 	}
 
 	show := sess.Display()
-	err := sess.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error { return plan.Take(ctx, s, opts.timeout) })
+	err := sess.Last(stack).With(ctx, func(s ops.Stack, _ *stacks.Outputs) error {
+		if err := plan.TakeClosed(ctx, s, opts.timeout); err != nil || !plan.Closes() || !onlyOnServers(spec) {
+			return err
+		}
+		return saveHere(ctx, sess, s, plan.Limit(opts.timeout))
+	})
 	show.Close()
 
 	switch {
@@ -107,6 +135,39 @@ func takeLastBackup(ctx context.Context, sess *session.Session, stack string, pl
 		apply.WarnAboutBackups(sess, "the backups may lack the latest data: "+err.Error())
 	}
 	return nil
+}
+
+// onlyOnServers reports whether the stack's own servers keep its backups. Users give these up after destroy.
+func onlyOnServers(spec *stacks.Spec) bool { return spec.Facts().Depot && spec.BackupFolder() == "" }
+
+// saveHere stores a complete backup on this machine, unless the stack has no data.
+func saveHere(ctx context.Context, sess *session.Session, s ops.Stack, timeout time.Duration) error {
+	catalog, err := sess.Backups()
+	if err != nil {
+		return err
+	}
+
+	const full = true // an earlier one may have damage
+	progress := func(keys int64) { s.Show.Wait(view.KeyCount(keys) + " so far") }
+	info, err := backups.Save(ctx, s, catalog.Dir(), sess.Now(), full, timeout, progress)
+	switch {
+	case errors.Is(err, coordinator.ErrEmpty):
+		return nil
+	case err != nil:
+		return err
+	case len(info.Missing) > 0:
+		return errors.New(info.Lacks())
+	}
+	s.Say("Backup %s is in %s on this machine. Keep it secret.", info.Name, catalog.Dir())
+	return nil
+}
+
+// reopen undoes the closing of a stack of which destroy has removed nothing.
+func reopen(ctx context.Context, sess *session.Session, stack string) {
+	err := sess.Last(stack).With(context.WithoutCancel(ctx), func(s ops.Stack, _ *stacks.Outputs) error { return backups.Reopen(ctx, s) })
+	if err != nil {
+		sess.Warnf("its services may still be stopped: %s. %s starts them.", err, sess.Command("backup cancel"))
+	}
 }
 
 // warnOfUnsaved names the data that is in no backup, as far as the stack and its backups can be read.

@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/cli/clitest"
+	"devctl/test/redisdata"
 )
 
 // backingUp returns a world whose stack has no backup yet, and completes the next one.
@@ -55,10 +56,12 @@ func TestDestroyNeedsALastBackup(t *testing.T) {
 			prepare: func(w *clitest.World, _ *api.Status) {
 				w.Cluster.Desired = &api.Deployment{Endpoint: api.EndpointSpec{Platform: "aws"}}
 			}},
-		"a part fails": {taken: true, refused: true, says: "the last backup has failed: it lacks a volume",
-			prepare: func(_ *clitest.World, st *api.Status) { st.Backups.Backup.Missing = "it lacks a volume" }},
+		"a part fails": {refused: true, says: "the last backup has failed: it lacks a volume",
+			prepare: func(w *clitest.World, _ *api.Status) { w.Cluster.DropProblem = "it lacks a volume" }},
 		"it never ends": {flags: "--timeout 10ms", refused: true, says: "not complete after 10ms",
-			prepare: func(w *clitest.World, st *api.Status) { st.Backups.Backup = &w.Cluster.Task }},
+			prepare: func(w *clitest.World, _ *api.Status) { w.Cluster.DropHangs = true }},
+		"old controllers": {refused: true, says: "`devctl up` upgrades them",
+			prepare: func(w *clitest.World, _ *api.Status) { w.Cluster.NoDrops = true }},
 		"the spec says continue": {refused: true, says: "the disk is full", prepare: func(w *clitest.World, _ *api.Status) {
 			w.Write("stacks/Pulumi.local.yaml", clitest.LocalSpec+"  devctl:destroy: {onFailedBackup: continue}\n")
 			w.Cluster.Refuse = errors.New("the disk is full")
@@ -84,6 +87,9 @@ func TestDestroyNeedsALastBackup(t *testing.T) {
 			}
 			if strings.Contains(r.Err, "Backed up") != c.taken || slices.Contains(w.Env.Calls, "destroy") == c.refused {
 				t.Errorf("want a backup: %v; got the calls %v and:\n%s", c.taken, w.Env.Calls, r.Err)
+			}
+			if closed := len(w.Cluster.Dropped) > 0 && !w.Cluster.Reopened; closed != c.taken {
+				t.Errorf("the stack stays closed: %t, after the requests %v", closed, w.Cluster.Dropped)
 			}
 		})
 	}
@@ -151,6 +157,34 @@ func TestDestroyNamesWhatIsInNoBackup(t *testing.T) {
 			w.Run("destroy", "--yes", "--no-backup").Want(t, 0,
 				"warning: this data is in no backup: "+c.want,
 				"No backup has the data of: "+c.want+"Other data is in 3 backups")
+		})
+	}
+}
+
+func TestDestroyKeepsTheBackupOfServersHere(t *testing.T) {
+	t.Parallel()
+	file := string(redisdata.File("REDIS0010\x00\x01k\x01v"))
+	for name, c := range map[string]struct {
+		spec, shard string
+		code, saved int
+	}{
+		"without a bucket": {shard: file, saved: 1},
+		"the copy breaks":  {shard: file[:12], code: 1},
+		"with a bucket":    {shard: file, spec: withBucket},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := onServer(t, c.spec, nil)
+			w.Cluster.Desired = &api.Deployment{Redis: api.RedisSpec{Shards: 3}}
+			w.Cluster.Shards = []string{file, file, c.shard}
+
+			r := w.Run("destroy", "--yes").Want(t, c.code, "Backed up stack")
+			if saved := strings.Count(r.Err, "on this machine. Keep it secret."); saved != c.saved {
+				t.Errorf("want %d backups on this machine, and got:\n%s", c.saved, r.Err)
+			}
+			if failed := c.code != 0; w.Cluster.Reopened != failed || slices.Contains(w.Env.Calls, "destroy") == failed {
+				t.Errorf("the stack is open: %t, after the calls %v", w.Cluster.Reopened, w.Env.Calls)
+			}
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"devctl/internal/clouds"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/provision"
 	"devctl/internal/ops/stackstate"
@@ -38,9 +39,11 @@ func NewDestroyCommand(sess *session.Session) *cobra.Command {
 		Long: `Takes a last backup, and removes the stack's nodes, network and data. Backups are kept, and "recover" creates the stack
 again from them. You must type the stack's name to confirm. Without a terminal, use --yes.
 
-If the stack may have data, destroy stops unless that backup is complete. With --no-backup, it deletes the data anyway.
+It stops the services and closes the databases before that backup, so that no acknowledged write is lost. If the backup
+fails, it starts them again, and removes nothing. With --no-backup, it deletes the data anyway.
 
 On your own servers, it removes only what devctl has put there. Debian's packages and your SSH access stay.
+If only the servers have the backups, it also saves the last one on this machine.
 
 If your own Pulumi program has created the stack, use --unprotect, and then "pulumi destroy".
 
@@ -60,7 +63,7 @@ changes other stacks. Cached images are kept for the next "up", unless you use -
 	cmd.Flags().BoolVar(&opts.unprotect, "unprotect", false, "only take the last backup, and let Pulumi delete the cluster")
 	cmd.MarkFlagsMutuallyExclusive("unprotect", "purge-cache")
 	cmd.Flags().BoolVar(&opts.forgetLost, "forget-lost", false, "skip those of your own servers that do not answer")
-	cmdutil.AddTimeout(cmd, &opts.timeout, 0, "time limit for the last backup (default 1h, or 20s if the stack is not healthy)")
+	cmdutil.AddTimeout(cmd, &opts.timeout, 0, "time limit for the last backup (default 1h, or 90s if the stack is not healthy)")
 	return cmd
 }
 
@@ -119,7 +122,14 @@ func runDestroy(ctx context.Context, sess *session.Session, opts destroyOptions)
 	if err := sess.Prompt().ConfirmName(ctx, question, stack); err != nil {
 		return err
 	}
-	if err := takeLastBackup(ctx, sess, stack, lastBackup, opts); err != nil {
+
+	staysClosed := false
+	defer func() {
+		if lastBackup.Closes() && !staysClosed {
+			reopen(ctx, sess, stack)
+		}
+	}()
+	if err := takeLastBackup(ctx, sess, stack, spec, lastBackup, opts); err != nil {
 		return err
 	}
 	backupsStay, err := holdBackups(ctx, sess, spec, lastBackup)
@@ -128,7 +138,9 @@ func runDestroy(ctx context.Context, sess *session.Session, opts destroyOptions)
 	}
 
 	if opts.unprotect {
-		return unprotect(ctx, sess, stack)
+		err := unprotect(ctx, sess, stack, lastBackup)
+		staysClosed = err == nil
+		return err
 	}
 
 	removeRecords := planRecordRemoval(ctx, sess, spec)
@@ -146,8 +158,12 @@ func runDestroy(ctx context.Context, sess *session.Session, opts destroyOptions)
 		defer show.Close()
 		return session.RunOperation(ctx, sess, show, op, title, done)
 	}
+	staysClosed = true // what is left after a failure must take no writes
 	left, err := destroy.Run(ctx, env, sess.LeftoversOf(stack, spec, env), operate)
 	if err != nil {
+		if lastBackup.Closes() {
+			sess.Say("Services that are left stay stopped. %s starts them again.", sess.Command("backup cancel"))
+		}
 		return err
 	}
 	if err := checkGone(ctx, sess, spec); err != nil {
@@ -191,7 +207,7 @@ func checkOwnership(ctx context.Context, sess *session.Session, stack string, sp
 }
 
 // unprotect leaves the rest of destroy to Pulumi.
-func unprotect(ctx context.Context, sess *session.Session, stack string) error {
+func unprotect(ctx context.Context, sess *session.Session, stack string, last backups.LastBackup) error {
 	state, err := sess.State(ctx, stack, false)
 	if err != nil {
 		return err
@@ -205,6 +221,9 @@ func unprotect(ctx context.Context, sess *session.Session, stack string) error {
 	}
 
 	sess.Say("Stack %s still runs, but is not protected until its next update. %s removes it.", stack, sess.Pulumi("destroy"))
+	if last.Closes() {
+		sess.Say("Its services stay stopped, and its databases closed. %s starts them again.", sess.Command("backup cancel"))
+	}
 	return nil
 }
 

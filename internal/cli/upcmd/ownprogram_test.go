@@ -65,6 +65,7 @@ func TestUnprotectNeedsTheLastBackup(t *testing.T) {
 	w := ownProgram(t, stacks.ProviderAWS)
 	unprotected := func() bool { return slices.Contains(w.State.Calls, "unprotect prod") }
 	w.Cluster.Deaf = errors.New("no answer")
+	w.State.KnownResources = append(w.State.KnownResources, engine.Resource{Type: "aws:autoscaling/group:Group", Name: "main-1"})
 
 	w.Run("-s", "prod", "destroy", "--unprotect", "--yes").Want(t, 1, "destroy --unprotect --no-backup && pulumi destroy -s prod")
 	if unprotected() {

@@ -30,6 +30,8 @@ type Driver struct {
 	Types map[string]Type
 	// Protected are the types of the resources with components.HoldsData.
 	Protected []string
+	// WithData are the types of machines and disks. A stack without these has nothing to back up.
+	WithData []string
 	// Remedies say what to do about errors that a second run alone may not solve, by a part of their message.
 	Remedies map[string]string
 

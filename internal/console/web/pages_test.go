@@ -75,7 +75,7 @@ func TestPages(t *testing.T) {
 		"server":       describesServer, "crashing server": showsCrashingServer, "lost member": showsLostMember,
 		"other page": closesDialog,
 		"apps first": startsWithApps, "states": followsConditions, "events": hidesDetails, "releases": namesSources,
-		"overtaken": asksAgain, "server in use": explainsUse, "scroll": resumesLogs,
+		"overtaken": asksAgain, "server in use": explainsUse, "unsaved server": keepsUnsavedServer, "scroll": resumesLogs,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, b) })
 	}

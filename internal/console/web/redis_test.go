@@ -95,6 +95,18 @@ func closesDialog(t *testing.T, b *browser.Browser) {
 	v.Until("!" + browser.Exists("dialog"))
 }
 
+func keepsUnsavedServer(t *testing.T, b *browser.Browser) {
+	s := healthyStack()
+	s.status.Backups.Drops = []api.Drop{{DropSubject: api.DropRedis.Named("cache"), Step: api.DropFailed, Problem: "the bucket is full"}}
+	v := open(t, b, s, api.Operator, desktop)
+	v.page("redis")
+	v.Activate("[aria-label='Delete cache']")
+	v.Fill("dialog input", "cache")
+	v.Activate("dialog [type=submit]")
+	v.Shows("Nothing was deleted, because cache cannot be backed up first: the bucket is full")
+	v.Shows("devctl redis delete cache --no-backup")
+}
+
 func explainsUse(t *testing.T, b *browser.Browser) {
 	s := healthyStack()
 	s.inventory.Services[0].Redis = "cache"

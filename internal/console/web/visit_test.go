@@ -101,6 +101,9 @@ func (v *visit) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet:
 		body, _ := io.ReadAll(r.Body)
 		v.requests = append(v.requests, fmt.Sprintf("%s %s %s", r.Method, r.URL, body))
+		if drops := s.status.Backups.Drops; len(drops) > 0 {
+			writeLines(w, v.rename, api.Drop{DropSubject: drops[0].DropSubject, Step: api.DropClosing})
+		}
 	case r.URL.Path == api.PathEvents:
 		after, _ := strconv.Atoi(r.FormValue("after"))
 		writeLines(w, v.rename, s.events[after:]...)

@@ -98,6 +98,9 @@ func (h API) deployWith(w http.ResponseWriter, r *http.Request, s state.State, r
 	if err := h.checkRequest(ctx, s, req); err != nil {
 		return err
 	}
+	if s.Closed() {
+		return errClosed
+	}
 	if err := checkFeasible(s, req.Deployment.With(s.Facts())); err != nil {
 		return err
 	}
@@ -236,6 +239,9 @@ func obstaclesFor(s state.State, next api.Target) []string {
 	}
 	return planner.ObstaclesFor(s.Owner(), next, s.Assignments, worked)
 }
+
+var errClosed = kind.Refuse(http.StatusConflict, "`devctl destroy` continues, and `devctl backup cancel` starts its services again.",
+	"the stack is closed for its last backup, so nothing was changed")
 
 // errOvertaken refuses a deployment that would undo another one.
 var errOvertaken = &api.Error{Status: http.StatusConflict, Message: "there is another deployment since this one was prepared, so nothing was changed",

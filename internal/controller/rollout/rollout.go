@@ -55,14 +55,15 @@ func without(worked state.Worked, failed string) state.Worked {
 func (j *Judge) Pass(ctx context.Context, cluster *state.State) ([]api.Event, error) {
 	own := cluster.Own(cluster.Deployment.Services)
 	worked := cluster.OwnWorked()
+	closed := cluster.Closed() // services without instances would seem to work
 	hasWorked := worked != nil && reflect.DeepEqual(worked.Services, own)
-	if !hasWorked {
+	if closed || !hasWorked {
 		j.suspects = nil
 	} else if why := j.failedLate(*cluster, worked.Watches, j.Now()); why != nil {
 		return j.takeBack(ctx, cluster, *why)
 	}
 
-	if hasWorked && len(worked.Fallbacks) == 0 {
+	if closed || hasWorked && len(worked.Fallbacks) == 0 {
 		j.failing = nil
 		j.starting = nil
 		j.erring = nil

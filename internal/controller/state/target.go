@@ -31,7 +31,9 @@ func (s State) Facts() api.StackFacts {
 		return f
 	}
 
-	f.Runs = s.Runs.Due
+	if !f.IsClosed(api.WholeStack) { // tasks write too
+		f.Runs = s.Runs.Due
+	}
 	f.Replacing = s.replacing()
 	f.ShardData = s.Deployment.LargestShard(s.Nodes)
 	f.ShardUses = api.ShardUses(s.Nodes)
@@ -47,6 +49,11 @@ func (s State) Facts() api.StackFacts {
 		f.Releases[n.Name] = n.Version
 	}
 	return f
+}
+
+// Closed reports whether the stack's services and ports are closed for its last backup.
+func (s State) Closed() bool {
+	return kind.Complete(api.StackFacts{}, s.Values).IsClosed(api.WholeStack)
 }
 
 // replacing returns the units of instances with hosts whose nodes have not applied their latest assignment yet.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,7 +23,7 @@ type Sources []kind.BackupSource
 // Kind returns the coordinator for these sources. It has no units: the controllers copy the data.
 func (all Sources) Kind() kind.Kind {
 	conditions := func(s kind.State) api.Conditions { return all.stateOf(s).conditions(s.Time) }
-	return kind.Kind{Keeper: all.newKeeper, Health: kind.Health{Conditions: conditions, Metrics: metrics}}
+	return kind.Kind{Keeper: all.newKeeper, Health: kind.Health{Status: dropLines, Conditions: conditions, Metrics: metrics}}
 }
 
 // keeper answers the requests to one controller.
@@ -31,15 +32,18 @@ type keeper struct {
 	sources   Sources
 	due       wake.Signal
 	verifyDue wake.Signal
+	dropDue   wake.Signal
 }
 
 func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{c, all, wake.New(), wake.New()}
+	k := keeper{c, all, wake.New(), wake.New(), wake.New()}
 	routes := []kind.Route{
 		{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postBackup)},
 		{Method: http.MethodPost, Path: api.PathBackupFull, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postBackup)},
 		{Method: http.MethodPost, Path: api.PathBackupCancel, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postCancel)},
 		{Method: http.MethodPost, Path: api.PathBackupVerify, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postVerify)},
+		{Method: http.MethodPost, Path: api.PathDrops, Role: api.Admin, Changes: kind.ProjectData, Handle: k.WithState(k.postDrop)},
+		{Method: http.MethodGet, Path: api.PathDrops, Role: api.Viewer, Handle: k.WithState(getDrops)},
 		{Method: http.MethodGet, Path: api.PathBackupList, Role: api.Viewer, Handle: k.WithState(k.getList)},
 		{Method: http.MethodGet, Path: api.PathBackupSecrets, Role: api.Admin, Handle: k.WithState(k.getSecrets)},
 		{Method: http.MethodPut, Path: api.PathBackupWrappedKey, Role: api.Admin, Changes: kind.NoData, Handle: httpbody.WithJSON(k.putWrappedKey)},
@@ -59,10 +63,13 @@ func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
 
 // pass wakes the loops if something is due.
 func (k keeper) pass(_ context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
+	now := k.sources.stateOf(s)
+	if slices.ContainsFunc(now.backups.Drops, needsWork) {
+		k.dropDue.Send()
+	}
 	if l.Backups(s.Deployment) == nil {
 		return nil, nil
 	}
-	now := k.sources.stateOf(s)
 	if now.next(l.Now()) != nothing {
 		k.due.Send()
 	}
@@ -74,9 +81,10 @@ func (k keeper) pass(_ context.Context, l kind.Leader, s kind.State) ([]api.Even
 
 func (k keeper) work(ctx context.Context, elected kind.Leader) error {
 	l := &leader{Leader: elected, sources: k.sources}
-	var verifying sync.WaitGroup // it takes hours, in which backups continue
-	defer verifying.Wait()
-	verifying.Go(func() { _ = Work(ctx, k.verifyDue, l.Log, l.verifyStep) }) // both return the cause
+	var others sync.WaitGroup // they take hours, in which backups continue
+	defer others.Wait()
+	others.Go(func() { _ = Work(ctx, k.verifyDue, l.Log, l.verifyStep) }) // all return the cause
+	others.Go(func() { _ = Work(ctx, k.dropDue, l.Log, l.dropStep) })
 	return Work(ctx, k.due, l.Log, l.step)
 }
 
@@ -113,15 +121,18 @@ func request(b *api.BackupStatus, now time.Time, full bool) api.BackupTask {
 
 var errCancelled = errors.New("it was cancelled")
 
-// postCancel ends the task to take a backup. The leader then stops its attempt.
+// postCancel ends the task to take a backup, and the drops. The leader then stops its attempts.
 func (k keeper) postCancel(w http.ResponseWriter, r *http.Request, s kind.State) error {
 	var task api.BackupTask
 	err := kind.Backups.Update(r.Context(), k.Store, func(b *api.BackupStatus) error {
-		if !b.Backup.Running() {
+		reopens := cancelDrops(b)
+		switch {
+		case b.Backup.Running():
+			b.Cancelled, b.Backup.Ended, b.Backup.Problem = b.Backup.Backup, s.Time, errCancelled.Error()
+			task = *b.Backup
+		case !reopens:
 			return kind.Refuse(http.StatusConflict, "`devctl status` shows the last one.", "no backup is running")
 		}
-		b.Cancelled, b.Backup.Ended, b.Backup.Problem = b.Backup.Backup, s.Time, errCancelled.Error()
-		task = *b.Backup
 		return nil
 	})
 	if err != nil {

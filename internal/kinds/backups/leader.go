@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"devctl/api"
@@ -19,6 +20,8 @@ type leader struct {
 	kind.Leader
 	sources  Sources
 	attempts Attempts
+
+	reopenFails bool // only dropStep uses it
 }
 
 // step does what is due now. It returns an error only if it cannot read or write etcd.
@@ -111,6 +114,7 @@ func (l *leader) backUp(ctx context.Context, s state, name string) (backup.Info,
 			d.NextNight = night.Next
 		}
 	}
+	d.Unused = slices.ContainsFunc(s.backups.Drops, func(drop api.Drop) bool { return drop.Unused && drop.Closes() })
 	d.Since = s.backups.FullFrom(l.Now())
 	d.Damaged = func(why error) { l.noteUnusable(ctx, d.Last, why) }
 	d.Step = func(what string) { l.noteProgress(ctx, name, func(t *api.BackupTask) { t.Step = what }) }

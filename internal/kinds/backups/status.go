@@ -11,7 +11,7 @@ import (
 
 // conditions returns what is wrong with the backups of the stack.
 func (s state) conditions(now time.Time) api.Conditions {
-	all := s.mostUrgent(now)
+	all := append(s.mostUrgent(now), dropConditions(s.backups.Drops)...)
 	if damage := s.backups.Damage; damage != "" {
 		c := api.CodeBackupDamaged.Of("", "%s", damage)
 		all = append(all, c.WithNext("the controllers replace it with a full backup; if that has failed, run `devctl backup create`"))

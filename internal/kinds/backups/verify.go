@@ -89,19 +89,23 @@ func (l *leader) verifyStep(ctx context.Context) error {
 	return nil
 }
 
-// verify reads all that a restore of the task's backup needs, and records the result.
-func (l *leader) verify(ctx context.Context, s state) error {
+// scrub returns a reader of backups that leaves most of the bandwidth to others.
+func (l *leader) scrub(ctx context.Context, place backup.Place) (backup.Scrub, error) {
 	key, err := l.BackupKey(ctx)
 	if err != nil {
-		return err
+		return backup.Scrub{}, err
 	}
 	cipher, err := backup.NewLogCipher(key)
+	return backup.Scrub{From: place, Cipher: cipher, Rate: verifyRate, Pause: verifyPause}, err
+}
+
+// verify reads all that a restore of the task's backup needs, and records the result.
+func (l *leader) verify(ctx context.Context, s state) error {
+	name, place := s.backups.Verify.Backup, l.Backups(s.Deployment)
+	scrub, err := l.scrub(ctx, place)
 	if err != nil {
 		return err
 	}
-
-	name, place := s.backups.Verify.Backup, l.Backups(s.Deployment)
-	scrub := backup.Scrub{From: place, Cipher: cipher, Rate: verifyRate, Pause: verifyPause}
 	info, failure := scrub.Find(ctx, name)
 	if failure == nil {
 		failure = scrub.Run(ctx, info)

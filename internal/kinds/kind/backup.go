@@ -22,6 +22,24 @@ type BackupSource struct {
 	Secrets func(ctx context.Context, c Controller) (map[string]string, error)
 	// Routes are added to the controllers' API. It may be nil.
 	Routes func(c Controller) []Route
+	// Drops is the kind's share in an api.Drop.
+	Drops Dropper
+}
+
+// Dropper has the steps of an api.Drop that depend on the product. Any field may be missing.
+type Dropper struct {
+	// Kind is the kind of drop for one of its servers.
+	Kind api.DropKind
+	// Stop ends the writes that closed ports do not prevent, at all servers that closed selects.
+	Stop func(ctx context.Context, c Controller, s State, closed api.StackFacts) error
+	// Resume undoes Stop for the whole stack, unless open ports are enough.
+	Resume func(ctx context.Context, c Controller, s State) error
+	// Empty reports whether a server is known to have no data.
+	Empty func(ctx context.Context, s State, name string) (bool, error)
+	// Archive saves a server without a backup of the whole stack, and describes what a restore would read.
+	Archive func(ctx context.Context, c Controller, name string) (backup.Info, error)
+	// Delete marks a saved server as deleted. It succeeds if that is gone.
+	Delete func(ctx context.Context, c Controller, d api.Drop) error
 }
 
 // BackupClient is what Download can use.

@@ -18,7 +18,7 @@ import (
 // The default time limits of a last backup. A broken stack may never finish one, and its user must learn that soon.
 const (
 	lastBackupTimeout   = time.Hour
-	brokenBackupTimeout = 20 * time.Second
+	brokenBackupTimeout = 90 * time.Second
 )
 
 // LastBackup saves the data of a stack that is about to be destroyed.
@@ -28,7 +28,8 @@ type LastBackup struct {
 	// Optional is set if the stack is known to have no data that only this backup can save.
 	Optional bool
 
-	status api.Status
+	status   api.Status
+	hasDumps bool // a service has a backup command
 }
 
 // Answered reports whether the controllers have responded.
@@ -51,6 +52,7 @@ func PlanLastBackup(ctx context.Context, s ops.Stack, kept Catalog) LastBackup {
 
 	b := LastBackup{status: st, Optional: !holdsData(st, now)}
 	running := cmp.Or(now.Deployment, &api.Deployment{})
+	b.hasDumps = slices.ContainsFunc(running.Services, func(s api.Service) bool { return s.Labels[api.LabelBackupCommand] != "" })
 	switch {
 	case st.Deployed == "": // if the controllers have lost their data, the disks of the other nodes are still full
 		b.Obstacle = errors.New("nothing is deployed")
@@ -108,13 +110,57 @@ func checkSuccessor(ctx context.Context, s ops.Stack, st api.Status, kept Catalo
 	return ops.WithNext(err, "%s takes one anyway", "backup create")
 }
 
+// Limit returns the time limit of the backup. timeout is the user's, or 0.
+func (b LastBackup) Limit(timeout time.Duration) time.Duration {
+	if !b.status.Healthy && len(b.status.Conditions.With(api.CodeStackClosed)) == 0 {
+		return cmp.Or(timeout, brokenBackupTimeout)
+	}
+	return cmp.Or(timeout, lastBackupTimeout)
+}
+
+// Closes reports whether TakeClosed stops the services: the stack has data, and can save it.
+func (b LastBackup) Closes() bool { return b.Obstacle == nil && !b.Optional }
+
+// TakeClosed is Take for a stack that must accept no write after its backup. The controllers stop its services and
+// close its databases first. After an error, the caller must Reopen it.
+func (b LastBackup) TakeClosed(ctx context.Context, s ops.Stack, timeout time.Duration) error {
+	if !b.Closes() {
+		return b.Take(ctx, s, timeout)
+	}
+	timeout = b.Limit(timeout)
+
+	if b.hasDumps && b.status.Healthy { // a stopped service cannot run its command
+		if _, err := Create(ctx, s, timeout); err != nil {
+			return err
+		}
+	}
+
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	_, err := s.Drop(limited, api.DropRequest{DropSubject: api.WholeStack, Full: b.status.Healthy}, "stack "+s.Name)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return errLate(timeout)
+	}
+	return err
+}
+
+// Reopen starts the services of a closed stack again, and opens its databases. It also works after ctx has ended.
+func Reopen(ctx context.Context, s ops.Stack) error {
+	_, err := ops.Ask(context.WithoutCancel(ctx), s.API.CancelBackup)
+	if ops.Refused(err, http.StatusConflict) { // it is open
+		return nil
+	}
+	return err
+}
+
+func errLate(timeout time.Duration) error {
+	return fmt.Errorf("it was not complete after %s (--timeout gives it more time)", timeout)
+}
+
 // Take takes the backup unless there is an obstacle, and then archives PostgreSQL's last commits. timeout limits each
 // of these, and may be 0 for the default.
 func (b LastBackup) Take(ctx context.Context, s ops.Stack, timeout time.Duration) error {
-	if !b.status.Healthy {
-		timeout = cmp.Or(timeout, brokenBackupTimeout)
-	}
-	timeout = cmp.Or(timeout, lastBackupTimeout)
+	timeout = b.Limit(timeout)
 
 	var failures []error
 	if b.Obstacle == nil {
@@ -150,7 +196,7 @@ func (b LastBackup) take(ctx context.Context, s ops.Stack, timeout time.Duration
 	}
 	switch {
 	case errors.Is(err, ops.ErrLate):
-		return fmt.Errorf("it was not complete after %s (--timeout gives it more time)", timeout)
+		return errLate(timeout)
 	case err == nil && task.Missing != "":
 		return errors.New(task.Missing)
 	case err == nil && task.Unchecked != "":

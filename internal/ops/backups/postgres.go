@@ -50,19 +50,6 @@ func isArchived(st api.Status, server api.PostgresServer) bool {
 	return !server.Deleted && server.Archive != postgresbackups.Waiting && !st.BackupsOfPostgres(server.Name).Off
 }
 
-// ArchivePostgres brings the last commits of a server into the backups, before its data is deleted. A server without
-// data passes.
-func ArchivePostgres(ctx context.Context, s ops.Stack, name string) error {
-	st, err := ops.Ask(ctx, s.API.Status)
-	if server, found := findPostgres(st, name); found && server.Archive != postgresbackups.Waiting {
-		err = flushPostgres(ctx, s, server)
-	}
-	if err != nil {
-		return fmt.Errorf("the backups may lack the last commits of PostgreSQL server %s: %w", name, err)
-	}
-	return nil
-}
-
 // PostgresRestore is the plan to restore one server.
 type PostgresRestore struct {
 	postgresbackups.Restore

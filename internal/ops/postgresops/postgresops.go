@@ -137,10 +137,10 @@ func Rotate(ctx context.Context, s ops.Stack, name string, timeout time.Duration
 	return now, err
 }
 
-// Delete deletes a server. It waits until the data is gone, and the name is free again. If a lost node
+// Delete deletes a server, after a backup unless noBackup is set. It waits until the name is free again. If a lost node
 // has a copy, it only waits until the others have stopped.
-func Delete(ctx context.Context, s ops.Stack, server api.PostgresServer, timeout time.Duration) error {
-	if err := s.API.DeletePostgres(ctx, server.Name); err != nil {
+func Delete(ctx context.Context, s ops.Stack, server api.PostgresServer, noBackup bool, timeout time.Duration) error {
+	if err := s.DropServer(ctx, api.DropPostgres.Named(server.Name), noBackup, "postgres delete "+server.Name); err != nil {
 		return err
 	}
 	s.Show.Start("Deleting PostgreSQL server " + server.Name)

@@ -177,7 +177,8 @@ func (t Trial) deleteServer(name string) error {
 	defer cancel()
 	all, err := t.Stack.API.RedisServers(ctx, "")
 	if at := slices.IndexFunc(all, func(s api.RedisServerStatus) bool { return s.Name == name }); at >= 0 {
-		err = redisops.Delete(ctx, t.Stack, all[at].RedisServer, t.Timeout)
+		const noBackup = true // it only has the keys of this test
+		err = redisops.Delete(ctx, t.Stack, all[at].RedisServer, noBackup, t.Timeout)
 	}
 	return ops.WithNext(err, "%s removes the server of this test", "redis delete "+name)
 }

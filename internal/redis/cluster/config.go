@@ -133,14 +133,36 @@ func allowElection(allow bool) redis.Command {
 	return redis.Command{"CONFIG", "SET", "cluster-replica-no-failover", forbid}
 }
 
+const everyKey = "~* &* "
+
 // clientRules allow every command on data, and queries of the cluster. Clients may not manage a server or block it for others.
-const clientRules = "~* &* +@all -@admin -@dangerous +info +role +sort +sort_ro +cluster|replicas +cluster|slaves"
+const clientRules = everyKey + "+@all -@admin -@dangerous +info +role +sort +sort_ro +cluster|replicas +cluster|slaves"
+
+// openRules are for clients without a login. Old ones give up without CONFIG GET, and the log contains RESTORE.
+const openRules = clientRules + " +config|get +restore +restore-asking"
+
+// AllowWrites returns the commands that take the right to write from all clients of a member, or give it back. They
+// also apply to open connections, and last until the member restarts.
+func AllowWrites(spec api.RedisSpec, allow bool) []redis.Command {
+	set := func(user, rules string) redis.Command {
+		if !allow {
+			rules = "-@write"
+		}
+		return append(redis.Command{"ACL", "SETUSER", user}, strings.Fields(strings.TrimPrefix(rules, everyKey))...)
+	}
+
+	commands := []redis.Command{set(api.RedisUserApp, clientRules)}
+	if spec.Open {
+		commands = append(commands, set("default", openRules))
+	}
+	return commands
+}
 
 // defaultUser returns the line of the ACL file for clients without a login. Redis 7.0 also reads its log with this user's rights, and
 // would skip forbidden writes in transactions and scripts.
 func defaultUser(open bool) string {
-	if open { // old cluster clients give up without CONFIG GET, and the log contains RESTORE
-		return "user default reset on nopass sanitize-payload " + clientRules + " +config|get +restore +restore-asking\n"
+	if open {
+		return "user default reset on nopass sanitize-payload " + openRules + "\n"
 	}
 	return "user default reset off sanitize-payload ~* &* +@all\n"
 }

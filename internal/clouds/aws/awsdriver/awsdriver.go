@@ -27,6 +27,7 @@ var Driver = driver.Driver{
 		"aws:autoscaling/group:Group", "aws:ebs/volume:Volume", "aws:ec2/networkInterface:NetworkInterface", "aws:ec2/vpc:Vpc",
 		"aws:s3/bucketV2:BucketV2",
 	},
+	WithData:         []string{"aws:autoscaling/group:Group", "aws:ebs/volume:Volume"},
 	Types:            types,
 	Remedies:         remedies,
 	CheckCredentials: checkCredentials,

@@ -30,7 +30,8 @@ var Driver = driver.Driver{
 		"digitalocean:index/droplet:Droplet", "digitalocean:index/spacesBucket:SpacesBucket", "digitalocean:index/volume:Volume",
 		"digitalocean:index/vpc:Vpc",
 	},
-	Token: driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
+	WithData: []string{"digitalocean:index/droplet:Droplet", "digitalocean:index/volume:Volume"},
+	Token:    driver.Credential{Config: "digitalocean:token", Env: "DIGITALOCEAN_TOKEN"},
 	CheckAccount: func(ctx context.Context, _, token string, saved []driver.Resource) error {
 		return Account{API: newClient(token)}.CheckTeam(ctx, saved)
 	},

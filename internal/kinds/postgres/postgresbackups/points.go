@@ -13,6 +13,7 @@ import (
 	"devctl/internal/backup/wal"
 	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/backups"
+	"devctl/internal/kinds/kind"
 )
 
 // Marker makes the present state of a server restorable.
@@ -56,19 +57,34 @@ const (
 	awaitTimeout = time.Hour
 )
 
-// addPoints adds the present time of each server to a backup, and notes those that are missing.
-func (k keeper) addPoints(ctx context.Context, d *backup.Draft) error {
-	s, err := k.Look(ctx)
-	if err != nil {
-		return err
-	}
-	m := Marker{
+func (k keeper) marker() Marker {
+	return Marker{
 		Mark: k.mark,
 		State: func(ctx context.Context, server string) (api.PostgresBackups, error) {
 			s, err := k.Look(ctx)
 			return stateOf(s, server), err
 		},
 	}
+}
+
+// archiveServer brings all commits of a server into its archive, and returns their point.
+func archiveServer(ctx context.Context, c kind.Controller, name string) (backup.Info, error) {
+	k := keeper{Controller: c}
+	s, one, err := k.look(ctx, name)
+	if err != nil {
+		return backup.Info{}, err
+	}
+	point, _, err := k.marker().flushInto(ctx, c.Backups(s.Deployment), one.PostgresServer)
+	return backup.Info{Postgres: []wal.Point{point}}, err
+}
+
+// addPoints adds the present time of each server to a backup, and notes those that are missing.
+func (k keeper) addPoints(ctx context.Context, d *backup.Draft) error {
+	s, err := k.Look(ctx)
+	if err != nil {
+		return err
+	}
+	m := k.marker()
 	for _, one := range running(s) {
 		if point, err := m.pointFor(ctx, d, one.PostgresServer); err != nil {
 			d.MissPart(backup.PostgresPart.Named(one.Name), err)

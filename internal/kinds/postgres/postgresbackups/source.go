@@ -4,11 +4,13 @@ import (
 	"context"
 	"io"
 
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
 	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/internal/kinds/postgres/postgresservers"
 )
 
 // Source adds the PostgreSQL servers to backups. The controllers only note a time in each server's archive. A backup on
@@ -19,6 +21,12 @@ var Source = kind.BackupSource{
 	},
 	Download: downloadServers,
 	Away:     serversAway,
+	Drops: kind.Dropper{
+		Kind:    api.DropPostgres,
+		Stop:    postgresservers.Disconnect,
+		Archive: archiveServer,
+		Delete:  postgresservers.DeleteSaved,
+	},
 }
 
 // serversAway returns the servers without a primary.

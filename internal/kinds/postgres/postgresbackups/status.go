@@ -20,7 +20,7 @@ type states []api.PostgresBackups
 func (all states) AddTo(st *api.Status) { st.PostgresBackups = all }
 
 // Waiting is the archive of a server that a restore has created, until it has its data.
-const Waiting = "0"
+const Waiting = postgresservers.Waiting
 
 // running returns the servers that should run.
 func running(s kind.State) []postgresservers.Server {

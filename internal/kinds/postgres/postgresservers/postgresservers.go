@@ -138,7 +138,7 @@ func newKeeper(c kind.Controller) kind.Keeper {
 			{Method: http.MethodPost, Path: api.PathPostgres, Role: api.Operator, Changes: kind.NoData, Handle: httpbody.WithJSON(k.post)},
 			{Method: http.MethodPut, Path: api.PathPostgres, Role: api.Operator, Changes: containers.NamedInBody(containers.PostgresServer), Handle: httpbody.WithJSON(k.put)},
 			{Method: http.MethodGet, Path: api.PathPostgres, Role: api.Operator, Handle: k.get},
-			{Method: http.MethodDelete, Path: api.PathPostgres, Role: api.Operator, Changes: containers.NamedInQuery(containers.PostgresServer), Handle: k.delete},
+			{Method: http.MethodDelete, Path: api.PathPostgres, Role: api.Operator, Changes: containers.NamedInQuery(containers.PostgresServer), Handle: k.WithState(k.delete)},
 			{Method: http.MethodPut, Path: api.PathPostgresPrimary, Role: api.Operator, Changes: containers.NamedInBody(containers.PostgresServer), Handle: httpbody.WithJSON(k.switchover)},
 			{Method: http.MethodGet, Path: api.PathPostgresPromotion, Role: api.Operator, Handle: k.planPromotion},
 			{Method: http.MethodPost, Path: api.PathPostgresPromotion, Role: api.Operator, Changes: containers.NamedInBody(containers.PostgresServer), Handle: httpbody.WithJSON(k.promote)},

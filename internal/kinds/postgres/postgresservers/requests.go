@@ -316,33 +316,3 @@ func (k keeper) switchover(w http.ResponseWriter, r *http.Request, req api.Switc
 	}
 	return httpbody.OK(w, struct{}{})
 }
-
-// delete marks a server as deleted. The leader then deletes its data.
-func (k keeper) delete(w http.ResponseWriter, r *http.Request) error {
-	name := r.URL.Query().Get("name")
-	var seen kind.State
-	var deleted Server
-	err := change(r.Context(), k.Controller, func(now kind.State, all *List) error {
-		for _, service := range now.Deployment.Services {
-			if server, _ := api.SplitPostgres(service.Postgres); server == name && name != "" {
-				return kind.Refuse(http.StatusConflict, "Remove x-devctl.postgres from it, and run `devctl deploy`.", "service %s uses PostgreSQL server %s", service.Name, name)
-			}
-		}
-		at := slices.IndexFunc(all.All, func(s Server) bool { return s.Name == name }) // a request may be repeated
-		if at < 0 {
-			_, err := all.Find(name)
-			return err
-		}
-		all.All[at].Deleted = true
-		seen, deleted = now, all.All[at]
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	if err := k.markDeleted(r.Context(), seen, deleted); err != nil {
-		k.Record(r, "the backups do not know that PostgreSQL server %s is deleted: %v", name, err)
-	}
-	k.Record(r, "PostgreSQL server %s deleted", name)
-	return httpbody.OK(w, struct{}{})
-}

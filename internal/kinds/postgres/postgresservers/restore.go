@@ -29,13 +29,22 @@ func ResetRoles(snapshot kind.Snapshot) error {
 
 // UnloggedTables asks the primary of a server for the tables that a restore brings back empty.
 func UnloggedTables(ctx context.Context, c kind.Controller, now kind.State, s Server) ([]string, error) {
+	address, err := primaryAddress(ctx, c, now, s)
+	if err != nil {
+		return nil, err
+	}
+	return s.admin().UnloggedTables(ctx, address)
+}
+
+// primaryAddress returns the address of the node on which a server's primary runs now.
+func primaryAddress(ctx context.Context, c kind.Controller, now kind.State, s Server) (string, error) {
 	if _, err := Observe(ctx, c, now, &s); err != nil {
-		return nil, fmt.Errorf("find its primary: %w", err)
+		return "", fmt.Errorf("find its primary: %w", err)
 	}
 	primary, leads := s.Primary()
 	node, live := now.Node(primary.Node)
 	if !leads || !live {
-		return nil, errors.New("it has no primary")
+		return "", errors.New("it has no primary")
 	}
-	return s.admin().UnloggedTables(ctx, node.Address)
+	return node.Address, nil
 }

@@ -20,6 +20,7 @@ import (
 // Source adds the Redis Cluster to backups, with all of its shards or with none.
 var Source = kind.BackupSource{
 	Save: save, Download: download, Away: away,
+	Drops: kind.Dropper{Stop: forbidWrites, Resume: allowWrites},
 	Secrets: func(ctx context.Context, c kind.Controller) (map[string]string, error) {
 		return c.ExistingSecrets(ctx, api.SecretRedisApp)
 	},

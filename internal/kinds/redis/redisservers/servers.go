@@ -365,23 +365,6 @@ func (s state) checkRoom(all *List, req api.RedisServer) error {
 	return nil
 }
 
-// deleteServer marks a Redis server as deleted. The leader then deletes its data.
-func (k *keeper) deleteServer(w http.ResponseWriter, r *http.Request, s kind.State) error {
-	name := r.URL.Query().Get("name")
-	if s.Deployment != nil {
-		// Without its data it blocks each deployment, also one that would remove the line. Its services get a new one.
-		if user := userOf(s.Target(), name); user != "" && !redishost.LostAllData(s.Target(), name) {
-			return kind.Refuse(http.StatusConflict, "Remove its line x-devctl.redis, and run `devctl deploy`.",
-				"service %s uses it", user)
-		}
-	}
-	if err := k.changeServers(r.Context(), func(all *List) error { return all.discard(name) }); err != nil {
-		return err
-	}
-	k.Record(r, "Redis server %s deleted", name)
-	return httpbody.OK(w, struct{}{})
-}
-
 // discard marks a server as deleted.
 func (all *List) discard(name string) error {
 	i := all.index(name)

@@ -14,6 +14,7 @@ import (
 // Source adds the servers to backups, except those from the page.
 var Source = kind.BackupSource{
 	Save: saveServers, Away: serversAway, Secrets: savedSecrets,
+	Drops: kind.Dropper{Kind: api.DropRedis, Stop: disconnect, Empty: isEmpty, Delete: deleteSaved},
 	Download: func(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
 		addServers(ctx, d, c.Assigned.Servers, c.After, func(name string) (io.ReadCloser, error) { return c.ServerData(ctx, name) })
 		return nil

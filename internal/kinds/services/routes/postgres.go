@@ -25,11 +25,16 @@ func toPrimaries(d api.Target) (out []haproxy.Listener) {
 				})
 			}
 		}
-		if !s.Deleted {
+		if isOpen(d, s) {
 			out = append(out, l)
 		}
 	}
 	return out
+}
+
+// isOpen reports whether clients may reach a server.
+func isOpen(d api.Target, s api.PostgresServer) bool {
+	return !s.Deleted && !d.IsClosed(api.DropPostgres.Named(s.Name))
 }
 
 // atEndpoint returns listeners for a data node, which has the endpoint's address only for its own containers.
@@ -45,7 +50,7 @@ func atEndpoint(d api.Target, published []haproxy.Listener) []haproxy.Listener {
 func databasePorts(d api.Target, service api.Service) (ports []int) {
 	name, _ := api.SplitPostgres(service.Postgres)
 	for _, s := range d.Postgres {
-		if s.Name == name && !s.Deleted {
+		if s.Name == name && isOpen(d, s) {
 			ports = append(ports, s.Port)
 		}
 	}

@@ -257,7 +257,9 @@ func serverPorts(d api.Target, copies []scheduler.Instance) haproxy.Servers {
 		if s.Copies() > 1 {
 			r.Group = s.Group
 		}
-		out.Routes[s.Port] = r
+		if !d.IsClosed(api.DropRedis.Named(s.Name)) {
+			out.Routes[s.Port] = r
+		}
 		out.Last = max(out.Last, api.EndOfBlock(s.Port))
 
 		if i.Number == 1 && s.TLSWith(d.Balancer) != out.TLS {

@@ -57,6 +57,19 @@ function Create() {
     <//>`;
 }
 
+// awaitDrop waits until the controllers have saved and deleted a server. It throws if they keep the server.
+async function awaitDrop(drop) {
+  const { kind, name, begun } = drop;
+  while (drop.step && !["done", "failed"].includes(drop.step)) {
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    const { backups } = await get("v1/status");
+    drop = backups.drops?.find((d) => d.kind === kind && d.name === name && new Date(d.begun) >= new Date(begun)) ?? drop;
+  }
+  if (drop.step !== "failed") return;
+  const error = new Error(`Nothing was deleted, because ${name} cannot be backed up first: ${drop.problem}`);
+  throw Object.assign(error, { hint: `\`devctl redis delete ${name} --no-backup\` deletes the data anyway.` });
+}
+
 function ServerActions({ server: { name, memory, replicas = 0, deleted, users, state } }) {
   async function resize(fields) {
     // Another user or an alarm may have changed the other value since the dialog opened.
@@ -67,7 +80,7 @@ function ServerActions({ server: { name, memory, replicas = 0, deleted, users, s
   }
   async function remove(fields) {
     if (fields.name !== name) throw new Error("The name does not match. Nothing was deleted.");
-    await change("DELETE", withQuery("v1/redis", { name }));
+    await awaitDrop(await change("DELETE", withQuery("v1/redis", { name })));
     location.assign(href("redis"));
     return `Deleting ${name}.`;
   }
@@ -75,7 +88,7 @@ function ServerActions({ server: { name, memory, replicas = 0, deleted, users, s
   const removal = inUse
     ? html`<p>${prose(`It is in use by ${list(users)}. First remove \`x-devctl.redis\` there, and run \`devctl deploy\`.`)}</p>`
     : html`
-      <p>This deletes the server and all of its data.</p>
+      <p>This disconnects its clients, saves its keys in a backup, and deletes the server.</p>
       <${Field} label="Type its name to confirm" name="name" required autocapitalize="none" />`;
   return !deleted && html`
     <${Action} role="operator" label="Resize" title="Resize ${name}" run=${resize}>
