@@ -68,7 +68,7 @@ func TestBackupWithoutAShard(t *testing.T) {
 	}
 	write("third")
 	s.must(t, "redis", "send", "--to", "cache", "DEL", "note")
-	prints(0, whole+" --cluster", "backup", "restore", b.Last.Name, "--yes")
+	prints(1, whole+" --cluster", "backup", "restore", b.Last.Name, "--yes")
 	has("second")
 	prints(1, "has 1 Redis key and 1 volume", "backup", "save")
 

@@ -210,7 +210,7 @@ func TestBackupOfServers(t *testing.T) {
 	w.Cluster.Requested = []api.RedisServer{{Name: "cache"}, {Name: "broken"}, {Name: "page", Expires: clitest.Time}, {Name: "gone", Deleted: true}, {Name: "queue"}}
 	const name = "20261121T120000.000Z"
 	w.Run("backup", "save").Want(t, 1, "has 4 Redis keys", "lacks the Redis server broken (it does not run)")
-	w.Run("backup", "restore", name).Want(t, 0, "4 Redis keys", "lacks the Redis server broken")
+	w.Run("backup", "restore", name).Want(t, 1, "4 Redis keys", "not restored, because the backup lacks it: Redis server broken")
 	w.Run("backup", "restore", "--latest", "--server", "queue").Want(t, 0, "2 Redis keys")
 	w.Run("backup", "restore", "--latest", "--redis", "broken").Want(t, 1, "there is no backup with data of the Redis server broken")
 	if diff := cmp.Diff([]string{name + " cache", name + " queue", name + " queue"}, w.Cluster.Restored); diff != "" {

@@ -64,7 +64,7 @@ func TestRestorePartialBackup(t *testing.T) {
 			w.Run("backup", "restore", "--latest").Want(t, 1, "local: 1 Redis key", "next: devctl backup restore "+wholeName+" --cluster")
 			w.Run("backup", "restore", "--latest", "--cluster").Want(t, 0, "local: 3 Redis keys")
 			wantRestored(t, w)
-			w.Run("backup", "restore", partialName).Want(t, 0, "lacks the Redis Cluster", "as it was 1h0m ago")
+			w.Run("backup", "restore", partialName).Want(t, 1, "lacks the Redis Cluster", "as it was 1h0m ago")
 			w.Run("backup", "restore", partialName, "--cluster").Want(t, 1, "with data of the Redis Cluster")
 		})
 	}

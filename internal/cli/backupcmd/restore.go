@@ -1,7 +1,6 @@
 package backupcmd
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,6 +30,7 @@ func newBackupRestoreCommand(sess *session.Session) *cobra.Command {
 		Short: "Restore a backup",
 		Long: `Restores all parts of a backup, or only those that the flags name. --latest takes the latest backup with their data.
 A part that the backup lacks stays as it is, and devctl prints the command that restores it from an earlier one.
+The exit code is then 1.
 
 Volumes are replaced in place after you have confirmed it, and their services restart. The replaced data stays in
 another volume until you remove that.
@@ -148,8 +148,8 @@ func runBackupRestore(cmd *cobra.Command, sess *session.Session, name string, on
 	}
 	show.Close()
 	sayRestored(sess, from.Name, done)
-	if whole && name == "" {
-		return checkClusterRestored(from)
+	if whole {
+		return checkComplete(from)
 	}
 	return nil
 }
@@ -205,16 +205,19 @@ func sayRestored(sess *session.Session, name string, done backups.Restored) {
 	}
 }
 
-// checkClusterRestored fails if only an older backup has the cluster's keys. Scripts take the success of --latest to
-// mean that these are back.
-func checkClusterRestored(from backups.Stored) error {
-	for _, old := range from.LastCopies {
-		if slices.Contains(old.Selected, backup.Cluster) {
-			return ops.WithNext(errors.New("the Redis Cluster was not restored, because the latest backup lacks it"),
-				"%s restores its last copy", backups.RestoreCommand(old.Name, backup.Cluster))
-		}
+// checkComplete fails if a backup lacks a part. Scripts take the success of a whole restore to mean that all data is back.
+func checkComplete(from backups.Stored) error {
+	missing := from.MissingParts()
+	if len(missing) == 0 {
+		return nil
 	}
-	return nil
+
+	err := fmt.Errorf("not restored, because the backup lacks it: %s", backup.JoinParts(missing))
+	if len(from.LastCopies) == 0 {
+		return ops.WithNext(err, "%s shows the parts of each backup", "backup list -o json")
+	}
+	old := from.LastCopies[0]
+	return ops.WithNext(err, "%s restores an earlier copy", backups.RestoreCommand(old.Name, old.Selected...))
 }
 
 // describeRebuild says what a lost stack gets back. empty are the volumes that the backup does not have.
