@@ -128,6 +128,10 @@ func TestRedisServers(t *testing.T) {
 			return nil
 		})
 	}
+	_, err = cli.UpdateRedis(t.Context(), api.RedisServerRequest{Name: "cache-4", Replicas: new(4)})
+	if !controllertest.Refused(err, http.StatusConflict, "the nodes carry at most 3") {
+		t.Errorf("more members than one worker carries: %v", err)
+	}
 	many := 101
 	if _, err := cli.UpdateRedis(t.Context(), api.RedisServerRequest{Name: "cache-4", Replicas: &many}); err == nil || !strings.Contains(err.Error(), "cannot have 101 replicas, only 0 to 100") {
 		t.Errorf("too many replicas: %v", err)

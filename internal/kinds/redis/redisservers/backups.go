@@ -132,6 +132,7 @@ func (k *keeper) createForRestore(ctx context.Context, s state, backupName strin
 	if tooFewMains(s.Deployment) { // a replica would stay next to its primary when the stack grows
 		saved.Replicas = 0
 	}
+	saved.Replicas = min(saved.Replicas, s.mostReplicas()) // the stack may be smaller now
 	req := api.RedisServerRequest{Name: saved.Name, Memory: saved.Memory, Replicas: &saved.Replicas, Durable: saved.Durable}
 	req.Settings = saved.Settings
 	if s.hasValkey() { // otherwise Redis gets its keys

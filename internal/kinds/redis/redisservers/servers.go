@@ -47,6 +47,9 @@ type List struct {
 const (
 	minServerMemory = 3 << 20 // an empty Redis takes 1 MiB of it
 	maxReplicas     = 100     // as in the clients of mr-redis
+	// membersPerNode limits the copies of one server. Each is a container that follows each write, and 50 of them
+	// starve a node's agent although their memory fits.
+	membersPerNode = 4
 )
 
 // Requested returns the Redis servers without their passwords.
@@ -150,9 +153,15 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 	}
 
 	alone := one.Replicas == 0 && one.Restoring == "" // what exists or existed may stay as it is
+	before := one.Replicas
 	one.apply(req)
 	if err := s.checkServer(one.RedisServer); err != nil {
 		return err
+	}
+	if most := s.mostReplicas(); one.Replicas > max(before, most) {
+		return kind.Refuse(http.StatusConflict, "Ask for fewer replicas, or add nodes to the spec and run `devctl up`.",
+			"Redis server %s cannot have %d replicas: the nodes carry at most %d, which is %d members on each",
+			one.Name, one.Replicas, most, membersPerNode)
 	}
 	if alone && one.Replicas > 0 {
 		if err := s.checkCanFailOver(one.Name); err != nil {
@@ -164,6 +173,15 @@ func (k *keeper) fit(ctx context.Context, s state, one *server, req api.RedisSer
 		return k.Unavailable(ctx, err)
 	}
 	return nil
+}
+
+// mostReplicas returns how many replicas of one server the nodes can carry.
+func (s state) mostReplicas() int {
+	if s.Deployment == nil {
+		return 0
+	}
+	target := s.Target()
+	return membersPerNode*max(1, len(target.VolumeNodes())) - 1
 }
 
 // checkShrink refuses less memory unless the server's data is known to fit. ask returns what its primary says.
