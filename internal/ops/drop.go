@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/backup"
 	"devctl/internal/base/lists"
 )
 
@@ -51,7 +52,7 @@ func (s Stack) Drop(ctx context.Context, req api.DropRequest, name string) (api.
 	if drop, err = s.followDrop(ctx, drop); err != nil {
 		return drop, err
 	}
-	if drop.Backup == "" && drop.Kind != api.DropPostgres {
+	if drop.Backup == "" && !backup.PartKind(drop.Kind).Continuous() {
 		s.Show.Done("Found nothing to back up in " + name)
 	} else {
 		s.Show.Done("Backed up " + name)

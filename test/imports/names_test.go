@@ -33,7 +33,7 @@ var products = []rule{
 			"kinds/web/balancer", "kinds/services/containers", "kinds/services/routes", "kinds/observability/alarms",
 			"kinds/maintenance/chaos/holdings.go", "kinds/maintenance/disruption/data.go",
 			"ops/controllers.go", "ops/deploy/products.go",
-			"api/codes.go", "api/conditions.go", "api/inventory.go", "api/target.go", "api/uncoded.go",
+			"api/codes.go", "api/conditions.go", "api/drops.go", "api/inventory.go", "api/target.go", "api/uncoded.go",
 		},
 		exceptions: []string{
 			"api/types.go", "api/heartbeat.go", "api/status.go", "console/console.go", "cli/backupcmd/restore.go",

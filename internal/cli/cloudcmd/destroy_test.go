@@ -46,9 +46,9 @@ func TestDestroyNeedsNoBackupWithoutMachines(t *testing.T) {
 }
 
 func TestAnUnusedBackupStopsNoUp(t *testing.T) {
-	w, a := newWorld(t, stacks.ProviderAWS, backups)
+	w, a := newWorld(t, stacks.ProviderAWS, "")
+	writeOwnSpec(w, backups+"  devctl:state: {backend: 'file://"+t.TempDir()+"'}\n")
 	w.Run("cloud", "setup", "--yes").Want(t, 0)
-	w.Env.StateBasis.Key = "of a stack that exists" // the example's ranges then pass
 	w.Env.Outputs = nil
 	w.Env.Fail = errors.New("the update has started")
 
