@@ -245,3 +245,48 @@ func TestARedisServerStaysWithoutABackup(t *testing.T) {
 		t.Errorf("after a deletion without a backup, the drop is %+v", drop)
 	}
 }
+
+func TestOnlyAStackWhoseServicesFailedIsUnused(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.backups = backup.Dir(t.TempDir())
+	c.control(1, nil)
+	cli := c.admin()
+	d := controllertest.Deployment(1, 0)
+	d.Redis = api.RedisSpec{}
+	d.Endpoint = api.EndpointSpec{}
+	d.Balancer.Instances = 0
+	d.Nodes = d.Nodes[1:]
+	cert, _ := c.join(d.Nodes[0])
+	agent := startAgent(t, c, d.Nodes[0], cert)
+	agent.broken["app-crash-1.service"] = "exit status 1"
+
+	for _, step := range []struct {
+		service string
+		fails   bool
+	}{{}, {service: "crash", fails: true}, {service: "web"}} {
+		if step.service != "" {
+			d.Services = []api.Service{{Name: step.service, Image: "image:1", Instances: 1, Patience: 1}}
+		}
+		if _, err := cli.Deploy(t.Context(), api.DeployRequest{Deployment: d}); err != nil {
+			t.Fatal(err)
+		}
+		poll.Until(t, "the deployment has ended", func() error {
+			st, err := cli.Status(t.Context())
+			now, unknown := cli.Assignments(t.Context())
+			rolledBack := len(st.Conditions.With(api.CodeRolledBack)) > 0
+			if !st.Settled || rolledBack != step.fails || !step.fails && len(now.Worked) != len(d.Services) {
+				return fmt.Errorf("the problems are %q (%v)", st.Problems, errors.Join(err, unknown))
+			}
+			return nil
+		})
+
+		drop, err := cli.Drop(t.Context(), api.DropRequest{DropSubject: api.WholeStack})
+		if err != nil || drop.Unused != step.fails {
+			t.Errorf("after the deployment of %q, the drop is %+v (%v)", step.service, drop, err)
+		}
+		if _, err := cli.CancelBackup(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -45,6 +45,15 @@ func (s State) Changed() []string {
 	return out
 }
 
+// neverWorked reports whether services were deployed, and none has worked. The rollback of a first deployment removes them.
+func (s State) neverWorked() bool {
+	deployed := s.Deployment != nil && len(s.Deployment.Services) > 0
+	if s.Worked == nil {
+		return deployed
+	}
+	return len(s.Worked.Services) == 0 && (deployed || s.Worked.Undone != nil)
+}
+
 // proof returns a function that reports whether this version of one of the owner's services has worked.
 func (s State) proof() (proven func(api.Service) bool, known bool) {
 	if s.Owner().Temporary() {

@@ -61,7 +61,7 @@ func (k keeper) postDrop(w http.ResponseWriter, r *http.Request, s kind.State) e
 	}
 
 	drop := api.Drop{DropSubject: api.WholeStack, Full: r.URL.Query().Get("full") == "true"}
-	drop.Unused = len(s.Deployment.Services) > 0 && !s.Proven && kind.Backups.In(s.Values).Last == nil
+	drop.Unused = s.NeverWorked && kind.Backups.In(s.Values).Last == nil
 	return begin(k.Controller, w, r, s, drop)
 }
 

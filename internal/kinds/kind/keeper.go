@@ -203,8 +203,8 @@ type State struct {
 	Spares  []string          // names of those that should be on
 	Values  Values
 	Secrets map[string]string // of keepers, if they exist
-	// Proven is set once a service has worked.
-	Proven bool
+	// NeverWorked is set if services were deployed, and none of them has worked.
+	NeverWorked bool
 	// Suspects are the nodes that have probably failed, although their records are still there. Only the leader knows them.
 	Suspects []string
 	// Target returns what should run, with every expected node. Sorted returns it as Kind.Units gets it. Both need a deployment.
