@@ -128,6 +128,7 @@ func pendingCause(s api.ServiceStatus) string {
 		subject = "the next instance"
 	}
 	if s.Pending.Active == "activating" && strings.HasPrefix(cause, " does not ") {
+		cause, _, _ = strings.Cut(cause, ",") // only a failure needs the rest
 		cause += " yet"
 	}
 	return subject + cause
