@@ -43,7 +43,7 @@ func TestTutorial(t *testing.T) {
 	r := &reader{stack: newStack(t, "e2etutorial", "198.18.107.0/24"), cwd: "../..", system: t.TempDir()}
 	program.Must(t, "cp", "-a", "/etc", r.system)
 	// This machine may have a real reader's stack.
-	renamed := strings.NewReplacer("examples/shop", "examples/shop", "shop", r.name, "~", home).Replace(string(page))
+	renamed := strings.NewReplacer("examples/shop", "examples/shop", "shop", r.name, "~/", home+"/").Replace(string(page))
 	for _, block := range pageBlock.FindAllStringSubmatch(renamed, -1) {
 		switch intro, language, text := block[1], block[2], block[3]; language {
 		case "diff":
