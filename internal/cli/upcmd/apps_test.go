@@ -243,6 +243,7 @@ func TestTakenHostNeedsNoDestroy(t *testing.T) {
 	}
 }
 
+// The controllers check the jobs of import and move, see TestJobsCheckTheOwner.
 func TestAnAdminsAppLeavesOtherVolumesAlone(t *testing.T) {
 	t.Parallel()
 	w := withApps(t)
@@ -253,11 +254,8 @@ func TestAnAdminsAppLeavesOtherVolumesAlone(t *testing.T) {
 	w.Cluster.Volumes = map[string]string{"tool.data": "worker-1", "uploads": "worker-1"}
 
 	for command, want := range map[string]string{
-		"delete uploads":                   "has data of the stack's owner",
-		"delete tool.data":                 "has data of app tool",
-		"move tool.data worker-2":          "has data of app tool",
-		"import tool.data a.tar --replace": "has data of app tool",
-		"import tool.more a.tar":           "has data of app tool",
+		"delete uploads":   "has data of the stack's owner",
+		"delete tool.data": "has data of app tool",
 	} {
 		w.in(wiki, "wiki", strings.Fields("volume "+command+" --yes")...).Want(t, 1, want)
 	}

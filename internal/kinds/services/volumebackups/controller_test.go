@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -69,6 +70,9 @@ func TestJobsCheckTheOwner(t *testing.T) {
 		if own, other := check(step, "orders", "shop"), check(step, "orders", "wiki"); own != nil || other == nil {
 			t.Errorf("%s gives %v to the owner, and %v to another app", step, own, other)
 		}
+	}
+	if err := check(Import, "shop.more", "wiki"); err == nil || !strings.Contains(err.Error(), "has data of app shop") {
+		t.Errorf("an app can create a volume with another one's name: %v", err)
 	}
 	if err := check(Import, "drafts", "wiki"); err != nil {
 		t.Errorf("an app cannot create a volume: %v", err)
