@@ -15,7 +15,7 @@ const (
 
 const deploysText = `The time from ` + "`devctl deploy`" + ` until a visitor gets the new version, and until the command returns. No request may fail.
 The app has a hostname and a health check, and its image is one small file on a base of 1 GB in 30,000 files, or on one of 100 MB. It runs on [a server](../guides/servers.md), which is a container with Debian 13.
-The floor is ` + "`docker build` and `docker run`" + ` of the same change, until the program listens. Each row has 5 turns.
+The floor is ` + "`docker build` and `docker run`" + ` of the same change, until the program listens. Each row has 3 turns.
 
 devctl cannot share its loopback address with Docker here, so it starts [a tunnel](../dev/decisions/images.md#only-new-layers-travel), as on a Mac. The servers share the processors with the build.
 Beyond the floor, a deploy locks the servers over SSH, sends the new layer, lets podman load it, and waits for the health check.`

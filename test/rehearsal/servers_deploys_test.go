@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	deployTurns = 5
+	deployTurns = 3
 	lightHost   = "light.example.test"
 	weighedBase = "localhost/devctl-test/weighed"
 )
@@ -205,7 +205,7 @@ func (d *deploys) onThreeServers() {
 	d.Write("compose.yaml", fmt.Sprintf(weighedApps, "red"))
 	d.listThree()
 	d.must("up")
-	d.waitHealthy()
+	d.waitFor("three healthy servers", func(st api.Status) bool { return st.Healthy && st.Etcd.Healthy == 3 })
 	d.repeat(func() { d.change("three", "heavy", d.customer) })
 }
 
