@@ -240,7 +240,7 @@ func (m merger) filledWith(last filling) imageFiles {
 
 // check refuses changes that would replace or remove what the service has written, or what its old version still uses.
 func (r Refill) check(m merger, changed []string, have, next imageFiles) error {
-	const wayOut = "To run the image's files, remove %s from the service's volumes and from the Dockerfile's VOLUME. " +
+	const wayOut = "To run the image's files, remove %[1]s from the service's volumes and from the Dockerfile's VOLUME. " +
 		"To keep the volume as it is, list it as {type: volume, target: %[1]s, volume: {nocopy: true}}"
 	if r.Shared && len(changed) > 0 && len(have) > 0 {
 		return fmt.Errorf("the image has new files in %s, but with start-first, the old version still uses that volume. "+
