@@ -87,8 +87,8 @@ func (s *settling) rolledBack(complete bool) error {
 	service := failedService(st)
 	err := fmt.Errorf("deploy on stack %q: %s failed, so %s:\n    %s", s.Stack.Name, service, afterRollback(st, complete), indent(s.undone.Log))
 	if kept := s.undone.Kept; kept != "" {
-		const text = "%w\n  The new image of %s stays, because it may have converted the files of its database. " +
-			"If it has not, deploy the old one again."
+		const text = "%w\n  The new image of %s stays, because it may have converted the files of its database; " +
+			"if it has not, deploy the old one again"
 		err = fmt.Errorf(text, err, kept)
 	}
 	return withWholeLog(err, service, s.begun)
