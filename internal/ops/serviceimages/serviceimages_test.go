@@ -21,10 +21,10 @@ func TestInheritChecks(t *testing.T) {
 		want        string
 	}{
 		{"it runs without a check", "one", images.CheckUse{}, read, "<nil>"},
-		{"a new image", "two", images.CheckUse{}, read, "&{[check] 30s 30s 5 0s}"},
-		{"a machine without the image", "two", images.CheckUse{Retries: 2}, Inheritance{}.storedChecks(t.Context()), "&{[check] 30s 30s 2 0s}"},
+		{"a new image", "two", images.CheckUse{}, read, "&{[check] 30s 30s 5 0s 0s}"},
+		{"a machine without the image", "two", images.CheckUse{Retries: 2}, Inheritance{}.storedChecks(t.Context()), "&{[check] 30s 30s 2 0s 0s}"},
 		{"turned off", "two", images.CheckUse{Off: true}, read, "<nil>"},
-		{"turned on again", "two", images.CheckUse{}, read, "&{[check] 30s 30s 5 0s}"},
+		{"turned on again", "two", images.CheckUse{}, read, "&{[check] 30s 30s 5 0s 0s}"},
 	} {
 		services := []api.Service{{Name: "web", Image: step.image, Origin: &api.Origin{}}}
 		err := inheritChecks(services, []images.Service{{Check: step.use}}, running, step.read)

@@ -21,6 +21,7 @@ var quiet = map[api.Code]string{
 	api.CodeNothingDeployed:    "Prometheus does not run yet",
 	api.CodeRolledBack:         "the command that has deployed fails, and the services run as before",
 	api.CodeNodeDrained:        "a user has asked for it",
+	api.CodeDropping:           "a user has asked for it, and the clients return if the backup fails",
 	api.CodeServiceStopped:     "a user has asked for it",
 	api.CodeBackupOldDump:      "a user has stopped the service, and BackupFailed fires if it is down for another reason",
 	api.CodeUpdateSourceFailed: "a mirror may be offline for a day, and UpdatesOverdue follows",
