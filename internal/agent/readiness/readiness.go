@@ -138,7 +138,8 @@ func (w *Watcher) Judge(ctx context.Context, a api.Assignment, u api.UnitStatus,
 
 // lookAtPorts looks until the awaited ports of a container have been open once.
 func (w *Watcher) lookAtPorts(a api.Assignment, awaited awaitedSet, b *boot, started, now time.Time) {
-	ports, use := awaited.ports, awaited.use
+	ports := awaited.ports
+	use := awaited.use
 	age := now.Sub(started)
 	if !b.started.Equal(started) {
 		*b = boot{started: started}

@@ -50,7 +50,8 @@ func replacedBy(cluster state.State, earlier []api.Service) (names []string) {
 // movesData returns a service that keeps its data in another place than in an earlier release, or "". A return would leave
 // behind what it has written since. A service that only one side has may use the data of the others.
 func movesData(earlier, now []api.Service) string {
-	before, after := api.Deployment{Services: earlier}, api.Deployment{Services: now}
+	before := api.Deployment{Services: earlier}
+	after := api.Deployment{Services: now}
 	placesBefore := lists.Union(lists.Map(earlier, kinds.DataOf)...)
 	placesAfter := lists.Union(lists.Map(now, kinds.DataOf)...)
 

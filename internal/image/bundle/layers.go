@@ -72,7 +72,7 @@ func (s *Store) UploadLayers(ctx context.Context, refs []string, at func(ref str
 	}
 
 	err = forEach(refs, func(ref string) error {
-		image, found := lists.Find(archive.Images, func(i layers.Image) bool { return slices.Contains(i.Names, ref) })
+		image, found := imageIn(archive, ref)
 		if !found {
 			return fmt.Errorf("the archive lacks %s", ref)
 		}
@@ -82,7 +82,11 @@ func (s *Store) UploadLayers(ctx context.Context, refs []string, at func(ref str
 	return Uploaded{Layers: len(added), Size: size}, err
 }
 
-// those returns the names for which a question is true. It asks several at once.
+func imageIn(archive *layers.Archive, ref string) (_ layers.Image, found bool) {
+	return lists.Find(archive.Images, func(i layers.Image) bool { return slices.Contains(i.Names, ref) })
+}
+
+// those returns the answer to a question for each name. It asks several at once.
 func those(names []string, ask func(name string) (bool, error)) (map[string]bool, error) {
 	var mu sync.Mutex
 	answers := map[string]bool{}
@@ -102,7 +106,7 @@ func Whole(archive *layers.Archive) Source { return whole{archive} }
 type whole struct{ archive *layers.Archive }
 
 func (w whole) ImageLayers(_ context.Context, ref string) ([]string, error) {
-	image, _ := lists.Find(w.archive.Images, func(i layers.Image) bool { return slices.Contains(i.Names, ref) })
+	image, _ := imageIn(w.archive, ref)
 	return image.Layers, nil // the upload reports a missing image
 }
 

@@ -128,7 +128,9 @@ func (k keeper) postCancel(w http.ResponseWriter, r *http.Request, s kind.State)
 		reopens := cancelDrops(b)
 		switch {
 		case b.Backup.Running():
-			b.Cancelled, b.Backup.Ended, b.Backup.Problem = b.Backup.Backup, s.Time, errCancelled.Error()
+			b.Cancelled = b.Backup.Backup
+			b.Backup.Ended = s.Time
+			b.Backup.Problem = errCancelled.Error()
 			task = *b.Backup
 		case !reopens:
 			return kind.Refuse(http.StatusConflict, "`devctl status` shows the last one.", "no backup is running")

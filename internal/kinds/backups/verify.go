@@ -101,7 +101,8 @@ func (l *leader) scrub(ctx context.Context, place backup.Place) (backup.Scrub, e
 
 // verify reads all that a restore of the task's backup needs, and records the result.
 func (l *leader) verify(ctx context.Context, s state) error {
-	name, place := s.backups.Verify.Backup, l.Backups(s.Deployment)
+	name := s.backups.Verify.Backup
+	place := l.Backups(s.Deployment)
 	scrub, err := l.scrub(ctx, place)
 	if err != nil {
 		return err
