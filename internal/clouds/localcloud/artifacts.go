@@ -13,10 +13,9 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/api/types/mount"
-	"github.com/docker/docker/api/types/volume"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/client"
 	"golang.org/x/sys/unix"
 
 	"devctl/images"
@@ -111,11 +110,11 @@ func (c *Cloud) fillStore(ctx context.Context, set *images.Set, log func(string)
 	}
 	action := fmt.Sprintf("fill volume %q", set.Store)
 	err := c.Call(ctx, action, func(ctx context.Context) error {
-		if err := c.API.VolumeRemove(ctx, set.Store, false); err != nil && !errdefs.IsNotFound(err) {
+		if err := c.RemoveVolume(ctx, set.Store); err != nil {
 			return err
 		}
 		labels := map[string]string{labelCache: "true", labelImages: strings.Join(set.Refs(), " ")}
-		_, err := c.API.VolumeCreate(ctx, volume.CreateOptions{Name: set.Store, Labels: labels})
+		_, err := c.API.VolumeCreate(ctx, client.VolumeCreateOptions{Name: set.Store, Labels: labels})
 		return err
 	})
 	if err != nil {
@@ -127,7 +126,7 @@ func (c *Cloud) fillStore(ctx context.Context, set *images.Set, log func(string)
 	}
 	err = c.withHelper(ctx, set, nil, func(helper string) error {
 		return c.Call(ctx, action, func(ctx context.Context) error {
-			return c.API.CopyToContainer(ctx, helper, artifactsDir, daemon, container.CopyToContainerOptions{})
+			return c.CopyInto(ctx, helper, artifactsDir, daemon)
 		})
 	})
 	if err != nil {
@@ -172,14 +171,14 @@ func (c *Cloud) addImages(ctx context.Context, set *images.Set, stored []string,
 
 // load starts the container, whose script loads images from stdin, and lets send write their archive.
 func (c *Cloud) load(ctx context.Context, helper string, send func(io.Writer) error) error {
-	attached, err := c.API.ContainerAttach(ctx, helper, container.AttachOptions{Stream: true, Stdin: true})
+	attached, err := c.API.ContainerAttach(ctx, helper, client.ContainerAttachOptions{Stream: true, Stdin: true})
 	if err != nil {
 		return err
 	}
 	defer attached.Close()
 	defer context.AfterFunc(ctx, attached.Close)()
-	finished, failed := c.API.ContainerWait(ctx, helper, container.WaitConditionNextExit)
-	if err := c.API.ContainerStart(ctx, helper, container.StartOptions{}); err != nil {
+	finished := c.API.ContainerWait(ctx, helper, client.ContainerWaitOptions{Condition: container.WaitConditionNextExit})
+	if err := c.StartContainer(ctx, helper); err != nil {
 		return err
 	}
 	// If the script exits early, its exit code says more than the broken pipe. It is read below.
@@ -190,12 +189,12 @@ func (c *Cloud) load(ctx context.Context, helper string, send func(io.Writer) er
 		return err
 	}
 	select {
-	case result := <-finished:
+	case result := <-finished.Result:
 		if result.StatusCode != 0 {
 			return fmt.Errorf("podman load exited with code %d\n%s", result.StatusCode, c.lastLogLines(ctx, helper, 15))
 		}
 		return nil
-	case err := <-failed:
+	case err := <-finished.Error:
 		return err
 	}
 }
@@ -228,8 +227,8 @@ func (c *Cloud) withHelper(ctx context.Context, set *images.Set, args []string,
 	var id string
 	name := "devctl-fill-" + strings.TrimPrefix(set.Store, "devctl-artifacts-")
 	err = c.Call(ctx, fmt.Sprintf("create container %q", name), func(ctx context.Context) error {
-		err := c.API.ContainerRemove(ctx, name, container.RemoveOptions{Force: true, RemoveVolumes: true})
-		if err != nil && !errdefs.IsNotFound(err) {
+		err := c.RemoveContainer(ctx, name)
+		if err != nil {
 			return err
 		}
 		id, err = c.createLoader(ctx, name, []mount.Mount{artifactsMount(set)}, container.Config{
@@ -284,15 +283,16 @@ func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 // are left, and whether these are all known. The volumes of the first release do not name theirs, and its stacks need them to upgrade.
 func (c *Cloud) removeStores(ctx context.Context, prefix string, keep ...string) (used []string, known bool, err error) {
 	known = true
+	found, err := c.stores(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+
 	err = c.Call(ctx, "remove unused artifacts volumes", func(ctx context.Context) error {
-		found, err := c.API.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("label", labelCache+"=true"))})
-		if err != nil {
-			return err
-		}
-		for _, v := range found.Volumes {
+		for _, v := range found {
 			if !slices.Contains(keep, v.Name) && strings.HasPrefix(v.Name, prefix) {
-				err := c.API.VolumeRemove(ctx, v.Name, false)
-				if err == nil || errdefs.IsNotFound(err) {
+				err := c.RemoveVolume(ctx, v.Name)
+				if err == nil {
 					continue
 				}
 				if !errdefs.IsConflict(err) {

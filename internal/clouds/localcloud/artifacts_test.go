@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/volume"
+	"github.com/moby/moby/api/types/volume"
+	"github.com/moby/moby/client"
 
 	"devctl/images"
 	"devctl/internal/clouds/localcloud/localcloudtest"
@@ -27,15 +27,15 @@ func TestArtifactsAreMadeOnce(t *testing.T) {
 	set.Store = strings.Replace(set.Store, "lctest-", "lctest2-", 1)
 	old := "lctest2-artifacts-000000000000"
 	for _, name := range []string{set.Store, old} {
-		if err := c.API.VolumeRemove(t.Context(), name, true); err != nil && !errdefs.IsNotFound(err) {
+		if err := c.RemoveVolume(t.Context(), name); err != nil {
 			t.Fatal(err)
 		}
 		// Create it without content, like an interrupted run.
-		if _, err := c.API.VolumeCreate(t.Context(), volume.CreateOptions{Name: name, Labels: map[string]string{labelCache: "true"}}); err != nil {
+		if _, err := c.API.VolumeCreate(t.Context(), client.VolumeCreateOptions{Name: name, Labels: map[string]string{labelCache: "true"}}); err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
-			if err := c.API.VolumeRemove(context.Background(), name, true); err != nil && !errdefs.IsNotFound(err) {
+			if err := c.RemoveVolume(context.Background(), name); err != nil {
 				t.Error(err)
 			}
 		})
@@ -60,11 +60,11 @@ func TestArtifactsAreMadeOnce(t *testing.T) {
 	if filled := ensure(); filled != 0 {
 		t.Errorf("a complete store was filled %d times, want 0", filled)
 	}
-	found, err := c.API.VolumeList(t.Context(), volume.ListOptions{Filters: docker.Labelled(labelCache + "=true")})
+	found, err := c.API.VolumeList(t.Context(), client.VolumeListOptions{Filters: docker.Labelled(labelCache + "=true")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if slices.ContainsFunc(found.Volumes, func(v *volume.Volume) bool { return v.Name == old }) {
+	if slices.ContainsFunc(found.Items, func(v volume.Volume) bool { return v.Name == old }) {
 		t.Error("the store of earlier sources is still there")
 	}
 	if exists, err := c.HasArtifacts(t.Context(), set.Node.Ref, set.Store); err != nil || !exists {
@@ -131,7 +131,7 @@ func TestStacksWithOtherImages(t *testing.T) {
 
 	first := *shared
 	first.Store = stores + "first-release" // it does not say which images its stacks use
-	if _, err := c.API.VolumeCreate(t.Context(), volume.CreateOptions{Name: first.Store, Labels: map[string]string{labelCache: "true"}}); err != nil {
+	if _, err := c.API.VolumeCreate(t.Context(), client.VolumeCreateOptions{Name: first.Store, Labels: map[string]string{labelCache: "true"}}); err != nil {
 		t.Fatal(err)
 	}
 	err = c.withHelper(t.Context(), &first, nil, func(string) error {

@@ -82,7 +82,7 @@ func (stack BackupsOf) open(ctx context.Context, file string) (io.ReadCloser, er
 
 // openIn opens a file in a container that has the volume. It calls done when the file is closed, or after an error.
 func (stack BackupsOf) openIn(ctx context.Context, c *Cloud, helper, file string, done func() error) (io.ReadCloser, error) {
-	packed, _, err := c.API.CopyFromContainer(ctx, helper, file)
+	packed, err := c.CopyOut(ctx, helper, file)
 	if err != nil {
 		return nil, errors.Join(c.Explain(ctx, "read volume "+BackupVolume(string(stack)), err), done())
 	}

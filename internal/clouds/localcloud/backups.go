@@ -5,8 +5,8 @@ import (
 	"path"
 	"strconv"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/mount"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/mount"
 
 	"devctl/api"
 	"devctl/internal/backup"

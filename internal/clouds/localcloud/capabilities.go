@@ -9,8 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/network"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/network"
+	"github.com/moby/moby/client"
 )
 
 // capabilities are the Linux capabilities by number, with Docker's names.
@@ -73,7 +74,12 @@ func (c *Cloud) createMachine(ctx context.Context, machine *container.Config, ho
 	c.creating.Lock()
 	defer c.creating.Unlock()
 	for {
-		created, err := c.API.ContainerCreate(ctx, machine, host, attachment, nil, name)
+		created, err := c.API.ContainerCreate(ctx, client.ContainerCreateOptions{
+			Config:           machine,
+			HostConfig:       host,
+			NetworkingConfig: attachment,
+			Name:             name,
+		})
 		if err == nil {
 			return created.ID, nil
 		}

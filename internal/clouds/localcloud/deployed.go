@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/docker/docker/api/types/filters"
+	"github.com/moby/moby/client"
 
 	"devctl/internal/image/docker"
 )
@@ -33,7 +33,7 @@ func (c *Cloud) SaveDeployed(ctx context.Context, stack, ref string, w io.Writer
 
 // podman runs podman on one of a stack's workers, which all have the same images.
 func (c *Cloud) podman(ctx context.Context, stack string, stdout io.Writer, args ...string) error {
-	workers, err := c.containers(ctx, ofWorkers(stack))
+	workers, err := c.Containers(ctx, "list containers", ofWorkers(stack))
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (c *Cloud) podman(ctx context.Context, stack string, stdout io.Writer, args
 }
 
 // ofWorkers selects the nodes that run services, whatever their role.
-func ofWorkers(stack string) filters.Args {
+func ofWorkers(stack string) client.Filters {
 	selector := ofRole(stack, "")
 	selector.Add("label", labelNode)
 	selector.Add("volume", servicesDir)

@@ -8,8 +8,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/pkg/stdcopy"
+	"github.com/moby/moby/api/pkg/stdcopy"
+	"github.com/moby/moby/client"
 	"golang.org/x/sync/errgroup"
 
 	"devctl/internal/base/lists"
@@ -61,18 +61,18 @@ func (c *Cloud) run(ctx context.Context, id string, argv ...string) (output stri
 
 // execIn runs a command in a container. If ctx ends, the command may continue to run there.
 func (c *Cloud) execIn(ctx context.Context, id string, o ExecOptions) (exit int, err error) {
-	options := container.ExecOptions{
-		Cmd: o.Argv, Tty: o.TTY, AttachStdin: o.Stdin != nil || o.Tied, AttachStdout: true, AttachStderr: true,
+	options := client.ExecCreateOptions{
+		Cmd: o.Argv, TTY: o.TTY, AttachStdin: o.Stdin != nil || o.Tied, AttachStdout: true, AttachStderr: true,
 	}
 	options.Env = o.Env
 	if o.TTY {
 		options.Env = append(options.Env, "TERM=xterm-256color")
 	}
-	created, err := c.API.ContainerExecCreate(ctx, id, options)
+	created, err := c.API.ExecCreate(ctx, id, options)
 	if err != nil {
 		return 0, err
 	}
-	streams, err := c.API.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{Tty: o.TTY})
+	streams, err := c.API.ExecAttach(ctx, created.ID, client.ExecAttachOptions{TTY: o.TTY})
 	if err != nil {
 		return 0, err
 	}
@@ -105,7 +105,7 @@ func (c *Cloud) execIn(ctx context.Context, id string, o ExecOptions) (exit int,
 	if ctx.Err() != nil {
 		return 0, ctx.Err()
 	}
-	result, err := c.API.ContainerExecInspect(ctx, created.ID)
+	result, err := c.API.ExecInspect(ctx, created.ID, client.ExecInspectOptions{})
 	if err != nil {
 		return 0, err
 	}
@@ -124,7 +124,7 @@ func (c *Cloud) resize(ctx context.Context, exec string, sizes <-chan process.Si
 				return nil
 			}
 			// The command may have finished already. The other stream reports that.
-			_ = c.API.ContainerExecResize(ctx, exec, container.ResizeOptions{Width: size.Width, Height: size.Height})
+			_, _ = c.API.ExecResize(ctx, exec, client.ExecResizeOptions{Width: size.Width, Height: size.Height})
 		case <-done:
 			return nil
 		case <-ctx.Done():

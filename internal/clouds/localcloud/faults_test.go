@@ -16,9 +16,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/client"
 	"github.com/google/go-cmp/cmp"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/internal/clouds/driver/process"
@@ -90,7 +89,7 @@ func networkInUse(t *testing.T) {
 	}
 	nodes, _ := converge(t, c, group(t, c, beta, api.RoleData, 1), false)
 	other := nodes["data-1"].ID
-	if err := c.API.NetworkConnect(t.Context(), NetworkName(alpha.name), other, nil); err != nil {
+	if _, err := c.API.NetworkConnect(t.Context(), NetworkName(alpha.name), client.NetworkConnectOptions{Container: other}); err != nil {
 		t.Fatal(err)
 	}
 	err := c.RemoveNetwork(t.Context(), alpha.name)
@@ -98,7 +97,7 @@ func networkInUse(t *testing.T) {
 	if err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got %v, want …%s", err, want)
 	}
-	if err := c.API.NetworkDisconnect(t.Context(), NetworkName(alpha.name), other, true); err != nil {
+	if _, err := c.API.NetworkDisconnect(t.Context(), NetworkName(alpha.name), client.NetworkDisconnectOptions{Container: other, Force: true}); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.RemoveNetwork(t.Context(), alpha.name); err != nil {
@@ -148,10 +147,10 @@ func halfCreatedGroup(t *testing.T) {
 		one := g
 		one.Nodes = g.Nodes[:2]
 		nodes, _ := converge(t, c, one, false)
-		if err := c.API.ContainerPause(t.Context(), nodes["data-1"].ID); err != nil {
+		if _, err := c.API.ContainerPause(t.Context(), nodes["data-1"].ID, client.ContainerPauseOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.API.ContainerKill(t.Context(), nodes["data-2"].ID, "KILL"); err != nil {
+		if err := c.KillContainer(t.Context(), nodes["data-2"].ID); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := c.createNode(t.Context(), g, g.Nodes[2], "", nil); err != nil {
@@ -207,7 +206,7 @@ func TestStoppedGroup(t *testing.T) {
 	c := connect(t, alpha)
 	g := group(t, c, alpha, api.RoleData, 1)
 	nodes, _ := converge(t, c, g, false)
-	if err := c.API.ContainerStop(t.Context(), nodes["data-1"].ID, container.StopOptions{}); err != nil {
+	if _, err := c.API.ContainerStop(t.Context(), nodes["data-1"].ID, client.ContainerStopOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	g = reconfigured(g)
@@ -220,8 +219,9 @@ func TestStoppedGroup(t *testing.T) {
 	}
 	nodes, _ = converge(t, c, g, true)
 
-	if err := errors.Join(c.API.ContainerRemove(t.Context(), nodes["data-1"].ID, container.RemoveOptions{Force: true}),
-		c.API.NetworkRemove(t.Context(), NetworkName(alpha.name))); err != nil {
+	_, gone := c.API.ContainerRemove(t.Context(), nodes["data-1"].ID, client.ContainerRemoveOptions{Force: true})
+	_, pruned := c.API.NetworkRemove(t.Context(), NetworkName(alpha.name), client.NetworkRemoveOptions{})
+	if err := errors.Join(gone, pruned); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.CheckNew(t.Context(), alpha.name, alpha.cidr()); err == nil || !strings.Contains(err.Error(), "new ones cannot use its disks") {
@@ -234,7 +234,7 @@ func missingNode(t *testing.T) {
 	g := group(t, c, alpha, api.RoleData, 2)
 	before, _ := converge(t, c, g, false)
 	// Remove the container without devctl, and keep its volumes.
-	err := c.API.ContainerRemove(t.Context(), before["data-1"].ID, container.RemoveOptions{Force: true})
+	_, err := c.API.ContainerRemove(t.Context(), before["data-1"].ID, client.ContainerRemoveOptions{Force: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -484,7 +484,7 @@ func TestFailedBootExplainsItself(t *testing.T) {
 
 // secretsStayInside looks for the secret of a node that has booted with these lines of progress.
 func secretsStayInside(t *testing.T, c *Cloud, n Node, lines []string) {
-	details, err := c.API.ContainerInspect(t.Context(), n.ID)
+	details, err := c.InspectContainer(t.Context(), n.ID)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -558,7 +558,7 @@ func runsCommands(t *testing.T, c *Cloud, n Node) {
 	if want := `stack "lctest-alpha" has no node "data-9"; run ` + "`devctl status -s lctest-alpha` to see its nodes"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	if err := c.API.ContainerKill(t.Context(), n.ID, "KILL"); err != nil {
+	if err := c.KillContainer(t.Context(), n.ID); err != nil {
 		t.Fatal(err)
 	}
 	_, err = run("data-1", ExecOptions{Argv: []string{"true"}})

@@ -11,8 +11,7 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/volume"
+	"github.com/moby/moby/api/types/container"
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
@@ -367,11 +366,10 @@ func (c *Cloud) endMains(ctx context.Context, stack string) error {
 	}
 	for _, n := range nodes {
 		err := c.Call(ctx, "stop node "+n.Name, func(ctx context.Context) error {
-			never := container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: container.RestartPolicyDisabled}}
-			if _, err := c.API.ContainerUpdate(ctx, n.ID, never); err != nil {
+			if err := c.SetRestartPolicy(ctx, n.ID, container.RestartPolicyDisabled); err != nil {
 				return err
 			}
-			return c.API.ContainerKill(ctx, n.ID, "KILL")
+			return c.KillContainer(ctx, n.ID)
 		})
 		if err != nil && !errdefs.IsNotFound(err) && !errdefs.IsConflict(err) { // removed or stopped by another process
 			return err
@@ -401,13 +399,13 @@ func (c *Cloud) removeMachines(ctx context.Context, stack string, role api.Role,
 
 // removeVolumes removes the volumes of deleted machines, for example after `docker rm` without -v.
 func (c *Cloud) removeVolumes(ctx context.Context, stack string, role api.Role) error {
+	found, err := c.Volumes(ctx, "list the volumes of stack "+stack, ofRole(stack, role))
+	if err != nil {
+		return err
+	}
 	return c.Call(ctx, "remove unused volumes of stack "+stack, func(ctx context.Context) error {
-		found, err := c.API.VolumeList(ctx, volume.ListOptions{Filters: ofRole(stack, role)})
-		if err != nil {
-			return err
-		}
-		for _, v := range found.Volumes {
-			if err := c.API.VolumeRemove(ctx, v.Name, false); err != nil && !errdefs.IsConflict(err) && !errdefs.IsNotFound(err) {
+		for _, v := range found {
+			if err := c.RemoveVolume(ctx, v.Name); err != nil && !errdefs.IsConflict(err) {
 				return err
 			}
 		}

@@ -8,8 +8,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/mount"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/internal/image/docker"
@@ -34,8 +35,7 @@ type helperSpec struct {
 
 // findHelper returns the stack's helper with this role, or nil if there is none.
 func (c *Cloud) findHelper(ctx context.Context, stack, role string) (*helper, error) {
-	options := container.ListOptions{All: true, Filters: ofRole(stack, api.Role(role))}
-	found, err := docker.Query(ctx, c.Engine, fmt.Sprintf("look for the %s of stack %s", role, stack), c.API.ContainerList, options)
+	found, err := c.Containers(ctx, fmt.Sprintf("look for the %s of stack %s", role, stack), ofRole(stack, api.Role(role)))
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -64,21 +64,25 @@ func (c *Cloud) ensureHelper(ctx context.Context, spec helperSpec) (*helper, err
 func (c *Cloud) createHelper(ctx context.Context, spec helperSpec, made string) (*helper, error) {
 	h := &helper{made: made}
 	err := c.Call(ctx, fmt.Sprintf("create the %s of stack %s", spec.Role, spec.Stack), func(ctx context.Context) error {
-		created, err := c.API.ContainerCreate(ctx, &container.Config{
-			Image:      spec.Image,
-			Entrypoint: []string{supervisorProgram},
-			Cmd:        spec.Args,
-			Env:        []string{"DOCKER_HOST=unix://" + docker.Socket},
-			StopSignal: "SIGTERM",
-			Labels:     map[string]string{labelStack: spec.Stack, labelRole: spec.Role, labelConfig: made},
-		}, &container.HostConfig{
-			NetworkMode:   "none",
-			CapDrop:       []string{"ALL"},
-			SecurityOpt:   []string{"no-new-privileges", "label=disable"}, // SELinux would forbid Docker's socket
-			RestartPolicy: container.RestartPolicy{Name: restartPolicy},
-			Mounts:        spec.Mounts,
-			LogConfig:     container.LogConfig{Type: "json-file", Config: map[string]string{"max-size": "1m", "max-file": "2"}},
-		}, nil, nil, containerName(api.Identity{Stack: spec.Stack, Name: spec.Role}))
+		created, err := c.API.ContainerCreate(ctx, client.ContainerCreateOptions{
+			Config: &container.Config{
+				Image:      spec.Image,
+				Entrypoint: []string{supervisorProgram},
+				Cmd:        spec.Args,
+				Env:        []string{"DOCKER_HOST=unix://" + docker.Socket},
+				StopSignal: "SIGTERM",
+				Labels:     map[string]string{labelStack: spec.Stack, labelRole: spec.Role, labelConfig: made},
+			},
+			HostConfig: &container.HostConfig{
+				NetworkMode:   "none",
+				CapDrop:       []string{"ALL"},
+				SecurityOpt:   []string{"no-new-privileges", "label=disable"}, // SELinux would forbid Docker's socket
+				RestartPolicy: container.RestartPolicy{Name: restartPolicy},
+				Mounts:        spec.Mounts,
+				LogConfig:     container.LogConfig{Type: "json-file", Config: map[string]string{"max-size": "1m", "max-file": "2"}},
+			},
+			Name: containerName(api.Identity{Stack: spec.Stack, Name: spec.Role}),
+		})
 		h.id = created.ID
 		return err
 	})

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/docker/docker/api/types/container"
 	"github.com/google/go-cmp/cmp"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/test/size"
@@ -124,14 +124,14 @@ func removeNetworkWithEverythingOnIt(t *testing.T) {
 	if _, err := c.createNode(t.Context(), worker, worker.Nodes[0], "", nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.API.ContainerPause(t.Context(), nodes["data-1"].ID); err != nil {
+	if _, err := c.API.ContainerPause(t.Context(), nodes["data-1"].ID, client.ContainerPauseOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.API.ContainerKill(t.Context(), nodes["data-2"].ID, "KILL"); err != nil {
+	if err := c.KillContainer(t.Context(), nodes["data-2"].ID); err != nil {
 		t.Fatal(err)
 	}
 	// Without -v, its volumes are kept.
-	if err := c.API.ContainerRemove(t.Context(), nodes["data-3"].ID, container.RemoveOptions{Force: true}); err != nil {
+	if _, err := c.API.ContainerRemove(t.Context(), nodes["data-3"].ID, client.ContainerRemoveOptions{Force: true}); err != nil {
 		t.Fatal(err)
 	}
 

@@ -13,7 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/docker/docker/api/types/events"
+	"github.com/moby/moby/api/types/events"
+	"github.com/moby/moby/client"
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
@@ -85,17 +86,17 @@ func (c *Cloud) watch(ctx context.Context, stack string, keepers map[string]*kee
 	selector.Add("type", string(events.ContainerEventType))
 	selector.Add("event", string(events.ActionDie))
 	selector.Add("event", string(events.ActionDestroy))
-	messages, failed := c.API.Events(ctx, events.ListOptions{Filters: selector})
+	watched := c.API.Events(ctx, client.EventsListOptions{Filters: selector})
 	for {
 		select {
-		case m := <-messages:
+		case m := <-watched.Messages:
 			role := m.Actor.Attributes[labelRole]
 			if k := keepers[role]; k != nil {
 				k.look.Send()
 			} else if role == roleBackups {
 				store.Send()
 			}
-		case err := <-failed:
+		case err := <-watched.Err:
 			return c.Explain(ctx, "watch the nodes of stack "+stack, err)
 		}
 	}

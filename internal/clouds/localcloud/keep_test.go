@@ -13,9 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/client"
 	"github.com/google/go-cmp/cmp"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/test/poll"
@@ -137,13 +136,13 @@ func TestGroupKeepsItsSize(t *testing.T) {
 	before, _ := converge(t, c, g, false)
 	s := supervise(t, c, g)
 
-	if err := c.API.ContainerPause(t.Context(), before["data-3"].ID); err != nil {
+	if _, err := c.API.ContainerPause(t.Context(), before["data-3"].ID, client.ContainerPauseOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.API.ContainerKill(t.Context(), before["data-1"].ID, "KILL"); err != nil {
+	if err := c.KillContainer(t.Context(), before["data-1"].ID); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.API.ContainerRemove(t.Context(), before["data-2"].ID, container.RemoveOptions{Force: true}); err != nil {
+	if _, err := c.API.ContainerRemove(t.Context(), before["data-2"].ID, client.ContainerRemoveOptions{Force: true}); err != nil {
 		t.Fatal(err)
 	}
 	after := waitNodes(t, c, alpha.name, "both nodes are back", func(nodes map[string]Node) bool {
@@ -162,7 +161,7 @@ func TestGroupKeepsItsSize(t *testing.T) {
 		t.Error("the node that the user paused was touched")
 	}
 
-	details, err := c.API.ContainerInspect(t.Context(), s.id)
+	details, err := c.InspectContainer(t.Context(), s.id)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -294,7 +293,7 @@ func supervisorWaitsForDevctl(t *testing.T) {
 	if line, err := bufio.NewReader(said).ReadString('\n'); line != "holding\n" {
 		t.Fatalf("the holder says %q, %v", line, err)
 	}
-	if err := c.API.ContainerKill(t.Context(), before["data-1"].ID, "KILL"); err != nil {
+	if err := c.KillContainer(t.Context(), before["data-1"].ID); err != nil {
 		t.Fatal(err)
 	}
 	// Without the lock, the supervisor starts the node within about 100 ms.
@@ -333,7 +332,7 @@ func shrunkGroupStaysSmall(t *testing.T) {
 		t.Errorf("shrinking did %v, want %v", lines, want)
 	}
 	// This event makes the supervisor check the group, and it only brings back the nodes in the group.
-	if err := c.API.ContainerKill(t.Context(), nodes["data-1"].ID, "KILL"); err != nil {
+	if err := c.KillContainer(t.Context(), nodes["data-1"].ID); err != nil {
 		t.Fatal(err)
 	}
 	after := waitNodes(t, c, alpha.name, "data-1 is back", func(nodes map[string]Node) bool { return working(nodes["data-1"]) })
@@ -349,14 +348,18 @@ func supervisorThatDoesNotRun(t *testing.T) {
 	g := group(t, c, alpha, api.RoleData, 1)
 	converge(t, c, g, false)
 	whole := supervise(t, c, g)
-	details, err := c.API.ContainerInspect(t.Context(), whole.id)
+	details, err := c.InspectContainer(t.Context(), whole.id)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := c.removeContainer(t.Context(), whole.id); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.API.ContainerCreate(t.Context(), details.Config, details.HostConfig, nil, nil, strings.TrimPrefix(details.Name, "/")); err != nil {
+	if _, err := c.API.ContainerCreate(t.Context(), client.ContainerCreateOptions{
+		Config:     details.Config,
+		HostConfig: details.HostConfig,
+		Name:       strings.TrimPrefix(details.Name, "/"),
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if half, err := c.findHelper(t.Context(), alpha.name, roleSupervisor); err != nil || half == nil || half.running() || half.made != whole.made {

@@ -7,8 +7,9 @@ import (
 	"os"
 	"strings"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/system"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/system"
+	"github.com/moby/moby/client"
 
 	"devctl/internal/image/docker"
 )
@@ -34,12 +35,9 @@ func ReadKernel(ctx context.Context) (k Kernel, err error) {
 	return k, err
 }
 
-func (c *Cloud) info(ctx context.Context) (info system.Info, err error) {
-	err = c.Call(ctx, "read Docker's system information", func(ctx context.Context) error {
-		info, err = c.API.Info(ctx)
-		return err
-	})
-	return info, err
+func (c *Cloud) info(ctx context.Context) (system.Info, error) {
+	found, err := c.Query(ctx, "read Docker's system information", c.API.Info, client.InfoOptions{})
+	return found.Info, err
 }
 
 func (c *Cloud) kernel(ctx context.Context, info system.Info) (Kernel, error) {
@@ -73,7 +71,7 @@ func (c *Cloud) readInContainer(ctx context.Context, files map[string]*string) e
 		if err != nil {
 			return err
 		}
-		err = c.API.ContainerStart(ctx, id, container.StartOptions{})
+		err = c.StartContainer(ctx, id)
 		for file, content := range files {
 			if err == nil {
 				*content, _, err = c.run(ctx, id, "cat", file)

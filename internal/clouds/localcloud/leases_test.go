@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/docker/docker/api/types/volume"
+	"github.com/moby/moby/api/types/volume"
 	"golang.org/x/sync/errgroup"
 
 	"devctl/images"
@@ -20,7 +20,7 @@ import (
 // endLeasesOf ends the leases of all images and stores with this text in their names.
 func endLeasesOf(t *testing.T, c *Cloud, text string) {
 	t.Helper()
-	matches := func(lease *volume.Volume) bool { return strings.Contains(lease.Labels[docker.LabelLease], text) }
+	matches := func(lease volume.Volume) bool { return strings.Contains(lease.Labels[docker.LabelLease], text) }
 	if _, err := c.SweepLeases(context.Background(), matches); err != nil {
 		t.Error(err)
 	}
@@ -44,7 +44,7 @@ func TestConcurrentDeployments(t *testing.T) {
 		ctx := context.Background()
 		endLeasesOf(t, c, stack)
 		must(c.RemoveImages(ctx, images.ServicesRepository+stack+"*"))
-		must(c.API.VolumeRemove(ctx, servicesMount(stack, false).Source, true))
+		must(c.RemoveVolume(ctx, servicesMount(stack, false).Source))
 	})
 	versions := map[string]images.Service{}
 	for _, name := range []string{"a", "b", "c", "d"} {

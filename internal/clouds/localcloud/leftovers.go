@@ -2,12 +2,6 @@ package localcloud
 
 import (
 	"context"
-
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/api/types/volume"
-
-	"devctl/internal/image/docker"
 )
 
 // Leftovers lists all Docker objects of the stack as text: "container NAME", "network NAME", "volume NAME".
@@ -22,31 +16,29 @@ func RemoveStack(ctx context.Context, stack string) error {
 }
 
 func (c *Cloud) leftovers(ctx context.Context, stack string) ([]string, error) {
+	action := "look for leftovers of stack " + stack
+	containers, err := c.Containers(ctx, action, ofRole(stack, ""))
+	if err != nil {
+		return nil, err
+	}
+	networks, err := c.networksOf(ctx, stack)
+	if err != nil {
+		return nil, err
+	}
+	volumes, err := c.Volumes(ctx, action, ofRole(stack, ""))
+	if err != nil {
+		return nil, err
+	}
+
 	var left []string
-	err := c.Call(ctx, "look for leftovers of stack "+stack, func(ctx context.Context) error {
-		ours := docker.Labelled(stackLabel(stack))
-		containers, err := c.API.ContainerList(ctx, container.ListOptions{All: true, Filters: ours})
-		if err != nil {
-			return err
-		}
-		for _, found := range containers {
-			left = append(left, "container "+displayName(found))
-		}
-		networks, err := c.API.NetworkList(ctx, network.ListOptions{Filters: ours})
-		if err != nil {
-			return err
-		}
-		for _, found := range networks {
-			left = append(left, "network "+found.Name)
-		}
-		volumes, err := c.API.VolumeList(ctx, volume.ListOptions{Filters: ours})
-		if err != nil {
-			return err
-		}
-		for _, found := range volumes.Volumes {
-			left = append(left, "volume "+found.Name)
-		}
-		return nil
-	})
-	return left, err
+	for _, found := range containers {
+		left = append(left, "container "+displayName(found))
+	}
+	for _, found := range networks {
+		left = append(left, "network "+found.Name)
+	}
+	for _, found := range volumes {
+		left = append(left, "volume "+found.Name)
+	}
+	return left, nil
 }

@@ -10,8 +10,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/client"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/internal/image/docker"
@@ -95,7 +94,7 @@ func fromCloud[T any](ask func(*Cloud) (T, error)) (answer T, err error) {
 func stackLabel(stack string) string { return labelStack + "=" + stack }
 
 // ofRole returns a filter for the objects of a role. With an empty role it matches the whole stack.
-func ofRole(stack string, role api.Role) filters.Args {
+func ofRole(stack string, role api.Role) client.Filters {
 	selector := docker.Labelled(stackLabel(stack))
 	if role != "" {
 		selector.Add("label", labelRole+"="+string(role))

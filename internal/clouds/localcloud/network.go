@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/api/types/volume"
+	"github.com/moby/moby/api/types/network"
+	"github.com/moby/moby/api/types/volume"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
 	"devctl/internal/image/docker"
 )
 
@@ -42,9 +44,8 @@ func (c *Cloud) CheckNew(ctx context.Context, stack, cidr string) error {
 // checkNoDisks returns an error if the disks of a stack have outlived its machines, as after `docker system prune` of a stopped stack.
 // New machines would delete them, or not know which one has the volume of a service.
 func (c *Cloud) checkNoDisks(ctx context.Context, stack string) error {
-	options := volume.ListOptions{Filters: docker.Labelled(stackLabel(stack))}
-	disks, err := docker.Query(ctx, c.Engine, "list the volumes of stack "+stack, c.API.VolumeList, options)
-	if err != nil || !slices.ContainsFunc(disks.Volumes, func(v *volume.Volume) bool {
+	disks, err := c.Volumes(ctx, "list the volumes of stack "+stack, ofRole(stack, ""))
+	if err != nil || !slices.ContainsFunc(disks, func(v volume.Volume) bool {
 		return v.Labels[labelRole] != "" || strings.HasPrefix(v.Name, api.ResourceName(stack, "volumes"))
 	}) {
 		return err
@@ -88,27 +89,31 @@ func (c *Cloud) EnsureNetwork(ctx context.Context, stack, cidr string) error {
 
 // FindNetwork returns the CIDR of the stack's network, or "" if it has none.
 func (c *Cloud) FindNetwork(ctx context.Context, stack string) (cidr string, err error) {
-	options := network.ListOptions{Filters: docker.Labelled(stackLabel(stack))}
-	networks, err := docker.Query(ctx, c.Engine, "look for the network of stack "+stack, c.API.NetworkList, options)
+	networks, err := c.networksOf(ctx, stack)
 	if err != nil {
 		return "", err
 	}
 	for _, n := range networks {
-		for _, p := range subnets(n) {
+		for _, p := range n.Subnets() {
 			return p.String(), nil
 		}
 	}
 	return "", nil
 }
 
+func (c *Cloud) networksOf(ctx context.Context, stack string) ([]docker.Network, error) {
+	all, err := c.Networks(ctx)
+	return lists.Filter(all, func(n docker.Network) bool { return n.Labels[labelStack] == stack }), err
+}
+
 func (c *Cloud) createNetwork(ctx context.Context, stack string, prefix netip.Prefix) error {
 	name := NetworkName(stack)
 	err := c.Call(ctx, fmt.Sprintf("create network %q", name), func(ctx context.Context) error {
-		_, err := c.API.NetworkCreate(ctx, name, network.CreateOptions{
+		_, err := c.API.NetworkCreate(ctx, name, client.NetworkCreateOptions{
 			Driver: "bridge",
 			IPAM: &network.IPAM{Config: []network.IPAMConfig{{
-				Subnet:  prefix.Masked().String(),
-				Gateway: prefix.Masked().Addr().Next().String(),
+				Subnet:  prefix.Masked(),
+				Gateway: prefix.Masked().Addr().Next(),
 			}}},
 			Labels: map[string]string{labelStack: stack},
 		})
@@ -137,13 +142,14 @@ func (c *Cloud) RemoveNetwork(ctx context.Context, stack string) error {
 	if err := c.RemoveGroup(ctx, stack, "", func(string) {}); err != nil {
 		return err
 	}
+
+	networks, err := c.networksOf(ctx, stack)
+	if err != nil {
+		return err
+	}
 	return c.Call(ctx, fmt.Sprintf("remove network %q", NetworkName(stack)), func(ctx context.Context) error {
-		networks, err := c.API.NetworkList(ctx, network.ListOptions{Filters: docker.Labelled(stackLabel(stack))})
-		if err != nil {
-			return err
-		}
 		for _, n := range networks {
-			err := c.API.NetworkRemove(ctx, n.ID)
+			_, err := c.API.NetworkRemove(ctx, n.ID, client.NetworkRemoveOptions{})
 			if err != nil && !errdefs.IsNotFound(err) {
 				return c.explainInUse(ctx, stack, n.ID, err)
 			}
@@ -157,36 +163,25 @@ func (c *Cloud) explainInUse(ctx context.Context, stack, id string, err error) e
 	if !strings.Contains(err.Error(), "active endpoints") {
 		return err
 	}
-	details, inspectErr := c.API.NetworkInspect(ctx, id, network.InspectOptions{})
+	details, inspectErr := c.API.NetworkInspect(ctx, id, client.NetworkInspectOptions{})
 	if inspectErr != nil {
 		return errors.Join(err, inspectErr)
 	}
-	for _, other := range details.Containers { // not a machine: all machines are gone
+	for _, other := range details.Network.Containers { // not a machine: all machines are gone
 		return fmt.Errorf("%w; container %[2]q uses it; run `docker network disconnect -f %[3]s %[2]s`, then `devctl destroy -s %[4]s` again",
-			err, other.Name, details.Name, stack)
+			err, other.Name, details.Network.Name, stack)
 	}
 	return fmt.Errorf("%w; no container uses it, but Docker before 28.1 can miscount them; restart Docker, then run `devctl destroy -s %s` again",
 		err, stack)
 }
 
-func subnets(n network.Summary) []netip.Prefix {
-	var all []netip.Prefix
-	for _, config := range n.IPAM.Config {
-		if p, err := netip.ParsePrefix(config.Subnet); err == nil && p.Addr().Is4() {
-			all = append(all, p.Masked())
-		}
-	}
-	return all
-}
-
 // stackNetworks returns the networks of all stacks, by stack.
 func (c *Cloud) stackNetworks(ctx context.Context) (map[string]netip.Prefix, error) {
 	all := map[string]netip.Prefix{}
-	options := network.ListOptions{Filters: docker.Labelled(labelStack)}
-	networks, err := docker.Query(ctx, c.Engine, "list the networks of stacks", c.API.NetworkList, options)
+	networks, err := c.Networks(ctx)
 	for _, n := range networks {
-		for _, prefix := range subnets(n) {
-			all[n.Labels[labelStack]] = prefix
+		if stack := n.Labels[labelStack]; stack != "" && len(n.Subnets()) > 0 {
+			all[stack] = n.Subnets()[0]
 		}
 	}
 	return all, err

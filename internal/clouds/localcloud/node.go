@@ -7,15 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/mount"
-	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/pkg/stdcopy"
+	"github.com/moby/moby/api/pkg/stdcopy"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/api/types/network"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/ignition"
@@ -65,13 +67,13 @@ func (c *Cloud) Nodes(ctx context.Context, stack string, role api.Role) ([]Node,
 	err := c.Call(ctx, "list the nodes of stack "+stack, func(ctx context.Context) error {
 		machines := ofRole(stack, role)
 		machines.Add("label", labelNode)
-		found, err := c.API.ContainerList(ctx, container.ListOptions{All: true, Filters: machines})
+		found, err := c.API.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: machines})
 		if err != nil {
 			return err
 		}
 
-		for _, f := range found {
-			details, err := c.API.ContainerInspect(ctx, f.ID)
+		for _, f := range found.Items {
+			details, err := c.InspectContainer(ctx, f.ID)
 			if errdefs.IsNotFound(err) {
 				continue
 			} else if err != nil {
@@ -169,8 +171,12 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 			labelConfig: g.Fingerprint(node), labelVersion: version.Version,
 		},
 	}
+	address, err := netip.ParseAddr(node.Address)
+	if err != nil {
+		return "", fmt.Errorf("read the address of %s: %w", node.Name, err)
+	}
 	attachment := &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{
-		g.Network: {IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: node.Address}},
+		g.Network: {IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: address}},
 	}}
 
 	err = c.Call(ctx, "create node "+node.Name, func(ctx context.Context) error {
@@ -186,7 +192,7 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 		if err != nil {
 			return err
 		}
-		return c.API.CopyToContainer(ctx, id, "/", packed, container.CopyToContainerOptions{})
+		return c.CopyInto(ctx, id, "/", packed)
 	})
 	if err != nil {
 		if removeErr := c.removeContainer(context.WithoutCancel(ctx), id); removeErr != nil {
@@ -206,14 +212,15 @@ func (c *Cloud) startNode(ctx context.Context, name, id string) error {
 	}
 	// Docker continues a start that was abandoned, and the next command may already remove other machines.
 	return c.Call(context.WithoutCancel(ctx), action, func(ctx context.Context) error {
-		details, err := c.API.ContainerInspect(ctx, id)
+		details, err := c.InspectContainer(ctx, id)
 		if err != nil {
 			return err
 		}
 		if details.State.Paused {
-			return c.API.ContainerUnpause(ctx, id)
+			_, err := c.API.ContainerUnpause(ctx, id, client.ContainerUnpauseOptions{})
+			return err
 		}
-		return c.API.ContainerStart(ctx, id, container.StartOptions{})
+		return c.StartContainer(ctx, id)
 	})
 }
 
@@ -228,7 +235,7 @@ func (c *Cloud) rehouse(ctx context.Context, g Group, node api.Identity, old str
 	name := containerName(node)
 	var disks []mount.Mount
 	err = c.Call(ctx, "move node "+node.Name+" to a new container", func(ctx context.Context) error {
-		details, err := c.API.ContainerInspect(ctx, old)
+		details, err := c.InspectContainer(ctx, old)
 		if err != nil {
 			return err
 		}
@@ -242,16 +249,16 @@ func (c *Cloud) rehouse(ctx context.Context, g Group, node api.Identity, old str
 		}
 
 		if details.State.Running { // a start that failed while Docker shut down can leave a process without files and network
-			if err := c.API.ContainerKill(ctx, old, "KILL"); err != nil && !errdefs.IsConflict(err) {
+			if err := c.KillContainer(ctx, old); err != nil && !errdefs.IsConflict(err) {
 				return err
 			}
 		}
 
 		if strings.TrimPrefix(details.Name, "/") == name {
-			return c.API.ContainerRename(ctx, old, name+movingSuffix)
+			return c.RenameContainer(ctx, old, name+movingSuffix)
 		}
 		// An interrupted run has renamed it, and may have left an incomplete container.
-		err = c.API.ContainerRemove(ctx, name, container.RemoveOptions{})
+		_, err = c.API.ContainerRemove(ctx, name, client.ContainerRemoveOptions{})
 		return docker.IgnoreNotFound(err)
 	})
 	if err != nil {
@@ -292,21 +299,18 @@ func (c *Cloud) waitReady(ctx context.Context, name, id string, units []string, 
 // keepRunning enables Docker's automatic restart, which marks the node as ready.
 func (c *Cloud) keepRunning(ctx context.Context, name, id string) error {
 	return c.Call(ctx, "keep node "+name+" running", func(ctx context.Context) error {
-		_, err := c.API.ContainerUpdate(ctx, id, container.UpdateConfig{
-			RestartPolicy: container.RestartPolicy{Name: restartPolicy},
-		})
-		return err
+		return c.SetRestartPolicy(ctx, id, restartPolicy)
 	})
 }
 
 // waitBooted reads the console until systemd has reached its target. Before that, no command may run in the container.
 // On cgroup v2, a process outside systemd's own cgroups would stop systemd from creating them.
 func (c *Cloud) waitBooted(ctx context.Context, id string, settled func()) (boot, error) {
-	details, err := c.API.ContainerInspect(ctx, id)
+	details, err := c.InspectContainer(ctx, id)
 	if err != nil {
 		return boot{}, err
 	}
-	console, err := c.API.ContainerLogs(ctx, id, container.LogsOptions{
+	console, err := c.API.ContainerLogs(ctx, id, client.ContainerLogsOptions{
 		ShowStdout: true, ShowStderr: true, Follow: true, Since: details.State.StartedAt,
 	})
 	if err != nil {
@@ -332,7 +336,7 @@ func (c *Cloud) waitBooted(ctx context.Context, id string, settled func()) (boot
 	}
 
 	// The console ends when the machine or Docker stops.
-	if details, err = c.API.ContainerInspect(ctx, id); err != nil {
+	if details, err = c.InspectContainer(ctx, id); err != nil {
 		return seen, err
 	}
 	if details.State.Running {
@@ -420,7 +424,7 @@ func (c *Cloud) bootError(ctx context.Context, name, id string, cause error) err
 func (c *Cloud) lastLogLines(ctx context.Context, id string, n int) string {
 	limited, cancel := context.WithTimeout(ctx, docker.CallTimeout)
 	defer cancel()
-	console, err := c.API.ContainerLogs(limited, id, container.LogsOptions{ShowStdout: true, ShowStderr: true, Tail: fmt.Sprint(n)})
+	console, err := c.API.ContainerLogs(limited, id, client.ContainerLogsOptions{ShowStdout: true, ShowStderr: true, Tail: fmt.Sprint(n)})
 	if err != nil {
 		return ""
 	}
@@ -445,7 +449,7 @@ func (c *Cloud) stopNode(ctx context.Context, node api.Identity, id string) erro
 	}
 	limited, cancel := context.WithTimeout(ctx, grace+docker.CallTimeout)
 	defer cancel()
-	err := c.API.ContainerStop(limited, id, container.StopOptions{Timeout: new(int(grace.Seconds()))})
+	_, err := c.API.ContainerStop(limited, id, client.ContainerStopOptions{Timeout: new(int(grace.Seconds()))})
 	return c.Explain(ctx, "stop node "+node.Name, docker.IgnoreNotFound(err))
 }
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/docker/docker/api/types/container"
+	"github.com/moby/moby/api/types/container"
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
@@ -36,7 +36,7 @@ func Park(ctx context.Context, stack string) error {
 
 // stopRoles stops the containers of some roles at the same time.
 func (c *Cloud) stopRoles(ctx context.Context, stack string, roles []api.Role) error {
-	all, err := c.containers(ctx, ofRole(stack, ""))
+	all, err := c.Containers(ctx, "list containers", ofRole(stack, ""))
 	var stopping errgroup.Group
 	for _, one := range all {
 		if role := api.Role(one.Labels[labelRole]); slices.Contains(roles, role) {
@@ -55,7 +55,7 @@ func hasVolumes(node container.Summary) bool {
 // Resume starts the containers of a stack, and does not wait for their boot. The next connection starts its gateway.
 func Resume(ctx context.Context, stack string) error {
 	return withCloud(func(c *Cloud) error {
-		all, err := c.containers(ctx, ofRole(stack, ""))
+		all, err := c.Containers(ctx, "list containers", ofRole(stack, ""))
 		if err != nil {
 			return err
 		}
@@ -76,16 +76,15 @@ func Resume(ctx context.Context, stack string) error {
 
 // setPolicy replaces a restart policy in all containers of a stack. A node that was never ready keeps having none.
 func (c *Cloud) setPolicy(ctx context.Context, stack string, from, to container.RestartPolicyMode) error {
-	all, err := c.containers(ctx, ofRole(stack, ""))
+	all, err := c.Containers(ctx, "list containers", ofRole(stack, ""))
 	if err != nil {
 		return err
 	}
 	return c.Call(ctx, "set the restart policy of stack "+stack, func(ctx context.Context) error {
-		update := container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: to}}
 		for _, one := range all {
-			details, err := c.API.ContainerInspect(ctx, one.ID)
+			details, err := c.InspectContainer(ctx, one.ID)
 			if err == nil && details.HostConfig.RestartPolicy.Name == from {
-				_, err = c.API.ContainerUpdate(ctx, one.ID, update)
+				err = c.SetRestartPolicy(ctx, one.ID, to)
 			}
 			if err != nil {
 				return err

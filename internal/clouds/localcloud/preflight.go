@@ -1,6 +1,7 @@
 package localcloud
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -13,10 +14,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/api/types/system"
-	"github.com/docker/docker/api/types/versions"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/system"
+	"github.com/moby/moby/client"
+	"github.com/moby/moby/client/pkg/versions"
 	"github.com/prometheus/procfs"
 
 	"devctl/internal/base/arch"
@@ -132,9 +133,9 @@ func (c *Cloud) checkInotify(ctx context.Context, args PreflightArgs, info syste
 
 // nodesOfOthers counts the running nodes of other stacks on this machine.
 func (c *Cloud) nodesOfOthers(ctx context.Context, stack string) (others int, err error) {
-	options := container.ListOptions{Filters: docker.Labelled(labelNode)}
-	all, err := docker.Query(ctx, c.Engine, "list the nodes on this machine", c.API.ContainerList, options)
-	return lists.Count(all, func(found container.Summary) bool { return found.Labels[labelStack] != stack }), err
+	options := client.ContainerListOptions{Filters: docker.Labelled(labelNode)}
+	all, err := c.Query(ctx, "list the nodes on this machine", c.API.ContainerList, options)
+	return lists.Count(all.Items, func(found container.Summary) bool { return found.Labels[labelStack] != stack }), err
 }
 
 // crowded returns an error if the kernel's limit does not allow that many nodes together with those of other stacks.
@@ -159,7 +160,11 @@ func crowded(nodes, others int, cgroups, limit string) error {
 func (c *Cloud) checkEngine(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, docker.CallTimeout)
 	defer cancel()
-	ping, err := c.API.Ping(limited)
+	ping, err := c.API.Ping(limited, client.PingOptions{})
+	if err != nil {
+		err = cmp.Or(c.dialEngine(limited), err)
+	}
+
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("this user cannot access the Docker engine at %s (%w); run `sudo usermod -aG docker $USER`, then log out and in again",
@@ -178,6 +183,15 @@ func (c *Cloud) checkEngine(ctx context.Context) error {
 	return nil
 }
 
+// dialEngine returns why there is no connection to Docker. Its client drops that cause.
+func (c *Cloud) dialEngine(ctx context.Context) error {
+	connection, err := c.API.Dialer()(ctx)
+	if err != nil {
+		return err
+	}
+	return connection.Close()
+}
+
 // claim is an address range in use.
 type claim struct {
 	prefix netip.Prefix
@@ -186,13 +200,13 @@ type claim struct {
 
 // networkClaims lists the address ranges of Docker's networks: the stack's own and all others.
 func (c *Cloud) networkClaims(ctx context.Context, stack string) (own, others []claim, err error) {
-	networks, err := docker.Query(ctx, c.Engine, "list Docker's networks", c.API.NetworkList, network.ListOptions{})
+	networks, err := c.Networks(ctx)
 	for _, n := range networks {
 		by := fmt.Sprintf("Docker's network %q", n.Name)
 		if other := n.Labels[labelStack]; other != "" {
 			by = fmt.Sprintf("stack %q", other)
 		}
-		for _, p := range subnets(n) {
+		for _, p := range n.Subnets() {
 			if n.Labels[labelStack] == stack {
 				own = append(own, claim{p, by})
 			} else {

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/docker/docker/api/types/system"
-	"github.com/docker/docker/client"
 	"github.com/google/go-cmp/cmp"
+	"github.com/moby/moby/api/types/system"
+	"github.com/moby/moby/client"
 )
 
 func TestRouteClaims(t *testing.T) {
@@ -140,7 +140,7 @@ func TestDockerOfSomebodyElse(t *testing.T) {
 		t.Fatal(err)
 	}
 	problems := c.preflight(t.Context(), PreflightArgs{Stack: "alpha", CIDR: "198.18.0.0/24"})
-	const begin = "this user cannot access the Docker engine at unix:///run/docker.sock (permission denied while trying to connect to the Docker daemon socket"
+	const begin = "this user cannot access the Docker engine at unix:///run/docker.sock (dial unix: connect: permission denied)"
 	const end = "; run `sudo usermod -aG docker $USER`, then log out and in again"
 	if len(problems) != 1 || !strings.HasPrefix(problems[0].Error(), begin) || !strings.HasSuffix(problems[0].Error(), end) {
 		t.Errorf("got %v, want %s…%s", problems, begin, end)
@@ -154,15 +154,16 @@ func TestNoDocker(t *testing.T) {
 		t.Fatal(err)
 	}
 	problems := c.preflight(context.Background(), PreflightArgs{Stack: "alpha", CIDR: "198.18.0.0/24"})
-	want := "no Docker engine answers at unix:///nonexistent/docker.sock (Cannot connect to the Docker daemon at unix:///nonexistent/docker.sock. " +
-		"Is the docker daemon running?); start it with `systemctl start docker`, or with `dockerd` if there is no systemd; " +
+	want := "no Docker engine answers at unix:///nonexistent/docker.sock (dial unix /nonexistent/docker.sock: " +
+		"connect: no such file or directory); start it with `systemctl start docker`, or with `dockerd` if there is no systemd; " +
 		"install it with `apt-get install docker.io`; if it runs elsewhere, set DOCKER_HOST"
 	if len(problems) != 1 || problems[0].Error() != want {
 		t.Errorf("got %v, want %s", problems, want)
 	}
 	_, err = c.Nodes(context.Background(), "alpha", "")
-	want = "list the nodes of stack alpha: Docker stopped answering (Cannot connect to the Docker daemon at unix:///nonexistent/docker.sock. " +
-		"Is the docker daemon running?); start it with `systemctl start docker`, or with `dockerd` if there is no systemd, " +
+	want = "list the nodes of stack alpha: Docker stopped answering (failed to connect to the docker API at unix:///nonexistent/docker.sock; " +
+		"check if the path is correct and if the daemon is running: dial unix /nonexistent/docker.sock: " +
+		"connect: no such file or directory); start it with `systemctl start docker`, or with `dockerd` if there is no systemd, " +
 		"then run the command again; it continues where it stopped"
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)

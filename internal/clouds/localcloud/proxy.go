@@ -11,11 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/api/types/image"
-	"github.com/docker/docker/api/types/network"
-	"github.com/docker/go-connections/nat"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/network"
+	"github.com/moby/moby/client"
 
 	"devctl/images"
 	"devctl/internal/base/version"
@@ -31,7 +29,7 @@ type proxy[T any] struct {
 	config  T
 	version string // of the devctl that created it
 	running bool
-	ports   []container.Port
+	ports   []container.PortSummary
 }
 
 func (p proxy[T]) outdated() bool { return version.Before(p.version, version.Version) }
@@ -47,14 +45,9 @@ type proxySpec struct {
 	files            []images.File
 }
 
-// containers lists running and stopped containers, the newest first.
-func (c *Cloud) containers(ctx context.Context, selector filters.Args) (found []container.Summary, err error) {
-	return docker.Query(ctx, c.Engine, "list containers", c.API.ContainerList, container.ListOptions{All: true, Filters: selector})
-}
-
 // findProxies returns the proxies of a role by stack. After an interrupted replacement, the newer one counts.
 func findProxies[T any](ctx context.Context, c *Cloud, role string) (map[string]proxy[T], error) {
-	found, err := c.containers(ctx, docker.Labelled(labelRole+"="+role))
+	found, err := c.Containers(ctx, "list containers", docker.Labelled(labelRole+"="+role))
 	all := map[string]proxy[T]{}
 	for _, f := range slices.Backward(found) {
 		p := proxy[T]{version: f.Labels[labelVersion], running: f.State == container.StateRunning, ports: f.Ports}
@@ -87,20 +80,20 @@ func (c *Cloud) replaceProxy(ctx context.Context, set func() (*images.Set, error
 	joining.Lock()
 	defer joining.Unlock()
 	return c.Call(ctx, "start container "+spec.name, func(ctx context.Context) error {
-		if err := c.API.ContainerRename(ctx, id, spec.name); err != nil {
+		if err := c.RenameContainer(ctx, id, spec.name); err != nil {
 			return err
 		}
-		return c.API.ContainerStart(ctx, id, container.StartOptions{})
+		return c.StartContainer(ctx, id)
 	})
 }
 
 func (c *Cloud) createProxy(ctx context.Context, ref string, spec proxySpec) (id string, err error) {
 	stacks := slices.Sorted(maps.Keys(spec.addresses))
 	attachment := func(stack string) *network.EndpointSettings {
-		return &network.EndpointSettings{IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: spec.addresses[stack].String()}}
+		return &network.EndpointSettings{IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: spec.addresses[stack]}}
 	}
 	config := &container.Config{
-		Image: ref, Entrypoint: spec.entrypoint, Cmd: spec.args, ExposedPorts: nat.PortSet{}, StopSignal: "SIGKILL",
+		Image: ref, Entrypoint: spec.entrypoint, Cmd: spec.args, ExposedPorts: network.PortSet{}, StopSignal: "SIGKILL",
 		Labels: map[string]string{labelRole: spec.role, labelRoutes: string(spec.config), labelVersion: version.Version},
 	}
 	if spec.stack != "" {
@@ -109,24 +102,30 @@ func (c *Cloud) createProxy(ctx context.Context, ref string, spec proxySpec) (id
 	first := NetworkName(stacks[0])
 	host := &container.HostConfig{
 		NetworkMode:   container.NetworkMode(first),
-		PortBindings:  nat.PortMap{},
+		PortBindings:  network.PortMap{},
 		CapDrop:       []string{"ALL"},
 		SecurityOpt:   []string{"no-new-privileges"},
 		RestartPolicy: container.RestartPolicy{Name: restartPolicy},
 		LogConfig:     container.LogConfig{Type: "json-file", Config: map[string]string{"max-size": "1m"}},
 	}
 	for _, p := range spec.ports {
-		port := nat.Port(fmt.Sprint(p.Local, "/", p.Protocol.Transport()))
+		port, _ := network.PortFrom(p.Local, network.IPProtocol(p.Protocol.Transport())) // a transport is never empty
 		config.ExposedPorts[port] = struct{}{}
-		host.PortBindings[port] = []nat.PortBinding{{HostIP: gateway.Loopback.String(), HostPort: port.Port()}}
+		host.PortBindings[port] = []network.PortBinding{{HostIP: gateway.Loopback, HostPort: port.Port()}}
 	}
 	networks := &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{first: attachment(stacks[0])}}
-	created, err := c.API.ContainerCreate(ctx, config, host, networks, nil, spec.name+"-"+strings.ToLower(rand.Text()[:8]))
+	created, err := c.API.ContainerCreate(ctx, client.ContainerCreateOptions{
+		Config:           config,
+		HostConfig:       host,
+		NetworkingConfig: networks,
+		Name:             spec.name + "-" + strings.ToLower(rand.Text()[:8]),
+	})
 	if err != nil {
 		return "", err
 	}
 	for _, stack := range stacks[1:] { // Docker before 25 creates a container with only one network
-		if err := c.API.NetworkConnect(ctx, NetworkName(stack), created.ID, attachment(stack)); err != nil {
+		options := client.NetworkConnectOptions{Container: created.ID, EndpointConfig: attachment(stack)}
+		if _, err := c.API.NetworkConnect(ctx, NetworkName(stack), options); err != nil {
 			return "", err
 		}
 	}
@@ -140,7 +139,7 @@ func (c *Cloud) createProxy(ctx context.Context, ref string, spec proxySpec) (id
 
 // removeProxies removes the containers of a proxy, except the one with the ID keep.
 func (c *Cloud) removeProxies(ctx context.Context, role, stack, keep string) error {
-	found, err := c.containers(ctx, docker.Labelled(labelRole+"="+role))
+	found, err := c.Containers(ctx, "list containers", docker.Labelled(labelRole+"="+role))
 	for _, f := range found {
 		if f.ID != keep && f.Labels[labelStack] == stack {
 			err = errors.Join(err, c.removeContainer(ctx, f.ID))
@@ -167,8 +166,7 @@ func (c *Cloud) proxyImage(ctx context.Context, load func() (*images.Set, error)
 
 // newestImage returns the latest version of one of devctl's images, or "".
 func (c *Cloud) newestImage(ctx context.Context, name string) (ref string, err error) {
-	named := filters.NewArgs(filters.Arg("reference", "localhost/devctl/"+name))
-	found, err := docker.Query(ctx, c.Engine, "look for image "+name, c.API.ImageList, image.ListOptions{Filters: named})
+	found, err := c.ListImages(ctx, "localhost/devctl/"+name)
 	if len(found) > 0 && len(found[0].RepoTags) > 0 {
 		ref = found[0].RepoTags[0]
 	}

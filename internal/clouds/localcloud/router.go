@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/docker/docker/api/types/container"
+	"github.com/moby/moby/api/types/container"
 
 	"devctl/api"
 	"devctl/images"
@@ -75,7 +75,7 @@ func nextRouter(old gateway.Router, networks map[string]netip.Prefix, stack stri
 
 func (c *Cloud) replaceRouter(ctx context.Context, old proxy[gateway.Router], router gateway.Router, set func() (*images.Set, error)) error {
 	usable := func(p gateway.Port) bool {
-		ours := slices.ContainsFunc(old.ports, func(had container.Port) bool { return had.PublicPort == p.Local })
+		ours := slices.ContainsFunc(old.ports, func(had container.PortSummary) bool { return had.PublicPort == p.Local })
 		return ours || !portTaken(p)
 	}
 	https, http := gateway.Port{Local: api.HTTPSPort}, gateway.Port{Local: api.HTTPPort}

@@ -7,7 +7,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/docker/docker/api/types/container"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/client"
 
 	"devctl/images"
 	"devctl/internal/clouds/driver/process"
@@ -36,10 +37,10 @@ func Scratch(ctx context.Context, image images.Image, log func(string), use func
 		return err
 	}
 	defer func() { err = errors.Join(err, c.removeContainer(context.WithoutCancel(ctx), id)) }()
-	input, err := c.API.ContainerAttach(ctx, id, container.AttachOptions{Stream: true, Stdin: true})
+	input, err := c.API.ContainerAttach(ctx, id, client.ContainerAttachOptions{Stream: true, Stdin: true})
 	if err == nil {
 		defer input.Close()
-		err = c.API.ContainerStart(ctx, id, container.StartOptions{})
+		err = c.StartContainer(ctx, id)
 	}
 	if err != nil {
 		return c.Explain(ctx, "start a scratch container", err)
@@ -76,7 +77,7 @@ func (c *Cloud) createScratch(ctx context.Context, image string) (id string, err
 	}
 	host := &container.HostConfig{NetworkMode: "none", AutoRemove: true, SecurityOpt: []string{"no-new-privileges"}}
 	err = c.Call(ctx, "create a scratch container", func(ctx context.Context) error {
-		created, err := c.API.ContainerCreate(ctx, config, host, nil, nil, "")
+		created, err := c.API.ContainerCreate(ctx, client.ContainerCreateOptions{Config: config, HostConfig: host})
 		id = created.ID
 		return err
 	})

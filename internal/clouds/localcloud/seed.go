@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/mount"
-	"github.com/docker/docker/api/types/volume"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/api/types/volume"
 
 	"devctl/images"
 	"devctl/internal/image/docker"
@@ -72,7 +72,7 @@ func (c *Cloud) withSeeder(ctx context.Context, s seeding, use func(seeder strin
 	if err != nil {
 		return fmt.Errorf("create a container: %w", err)
 	}
-	if err := c.API.ContainerStart(ctx, seeder, container.StartOptions{}); err != nil {
+	if err := c.StartContainer(ctx, seeder); err != nil {
 		return fmt.Errorf("start a container: %w", err)
 	}
 	return use(seeder)
@@ -84,10 +84,14 @@ func seederName() string { return fmt.Sprint("devctl-seed-", os.Getuid()) }
 // removeSeeder also removes the container of a killed command, which keeps all stores in use.
 func (c *Cloud) removeSeeder(ctx context.Context) error { return c.RemoveContainer(ctx, seederName()) }
 
+// stores lists the volumes that all stacks share.
+func (c *Cloud) stores(ctx context.Context) ([]volume.Volume, error) {
+	return c.Volumes(ctx, "list image stores", docker.Labelled(labelCache+"=true"))
+}
+
 func (c *Cloud) sourceMounts(ctx context.Context, s seeding) (mounts []mount.Mount, _ error) {
-	options := volume.ListOptions{Filters: docker.Labelled(labelCache + "=true")}
-	found, err := docker.Query(ctx, c.Engine, "list image stores", c.API.VolumeList, options)
-	for _, v := range found.Volumes {
+	found, err := c.stores(ctx)
+	for _, v := range found {
 		if strings.HasPrefix(v.Name, storePrefix(s.set)) && v.Name != s.volume.Source {
 			mounts = append(mounts, mount.Mount{
 				Type: mount.TypeVolume, Source: v.Name, Target: path.Join(sourcesDir, v.Name), ReadOnly: true,

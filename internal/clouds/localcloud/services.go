@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/mount"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/mount"
 
 	"devctl/api"
 	"devctl/images"
@@ -97,7 +97,7 @@ func (c *Cloud) ProvideServices(ctx context.Context, stack string, set *images.S
 // PruneServices removes the images that are neither leased nor in use from the workers of a stack.
 func PruneServices(ctx context.Context, stack string, used func() ([]string, error)) error {
 	return withCloud(func(c *Cloud) error {
-		workers, err := c.containers(ctx, ofWorkers(stack))
+		workers, err := c.Containers(ctx, "list containers", ofWorkers(stack))
 		if err != nil || len(workers) == 0 {
 			return err
 		}

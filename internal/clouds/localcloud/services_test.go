@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/docker/docker/api/types/container"
+	"github.com/moby/moby/api/types/container"
 
 	"devctl/api"
 	"devctl/images"
@@ -37,7 +37,7 @@ func TestProvideServices(t *testing.T) {
 	must(c.BuildImages(ctx, set.Base, []images.Image{set.Node}, log))
 	clean := func() {
 		ctx := context.Background()
-		must(errors.Join(c.RemoveImages(ctx, images.ServicesRepository+stack+"*"), c.API.VolumeRemove(ctx, servicesMount(stack, false).Source, true)))
+		must(errors.Join(c.RemoveImages(ctx, images.ServicesRepository+stack+"*"), c.RemoveVolume(ctx, servicesMount(stack, false).Source)))
 	}
 	clean()
 	t.Cleanup(clean)
@@ -69,7 +69,7 @@ func TestProvideServices(t *testing.T) {
 	_, err = c.createLoader(ctx, loaderName(stack), nil, leftover)
 	must(err)
 	must(c.ProvideServices(ctx, stack, set, version("b"), none, log))
-	if left, err := c.containers(ctx, docker.Labelled(stackLabel(stack))); err != nil || len(left) > 0 {
+	if left, err := c.Containers(ctx, "list containers", docker.Labelled(stackLabel(stack))); err != nil || len(left) > 0 {
 		t.Errorf("%d containers are left: %v", len(left), err)
 	}
 

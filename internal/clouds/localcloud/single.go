@@ -3,7 +3,7 @@ package localcloud
 import (
 	"context"
 
-	"github.com/docker/docker/api/types/mount"
+	"github.com/moby/moby/api/types/mount"
 
 	"devctl/api"
 )

@@ -9,8 +9,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/mount"
+	"github.com/moby/moby/api/types/mount"
 
 	"devctl/api"
 	"devctl/ignition"
@@ -101,7 +100,7 @@ func (c *Cloud) putEtcdData(ctx context.Context, node api.Identity, id string) e
 	}
 	defer data.Close()
 	return c.Call(ctx, "copy etcd data to node "+node.Name, func(ctx context.Context) error {
-		return c.API.CopyToContainer(ctx, id, path.Dir(api.EtcdDataDir), data, container.CopyToContainerOptions{})
+		return c.CopyInto(ctx, id, path.Dir(api.EtcdDataDir), data)
 	})
 }
 

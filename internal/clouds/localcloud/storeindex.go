@@ -70,7 +70,7 @@ func (c *Cloud) indexOnWorker(ctx context.Context, stack string) (index storeInd
 	defer cancel()
 	selector := ofWorkers(stack)
 	selector.Add("status", "running")
-	workers, err := c.containers(ctx, selector)
+	workers, err := c.Containers(ctx, "list containers", selector)
 	if err != nil || len(workers) == 0 {
 		return index, false
 	}

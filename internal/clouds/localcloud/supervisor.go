@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/mount"
-	"github.com/docker/docker/pkg/stdcopy"
+	"github.com/moby/moby/api/pkg/stdcopy"
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/internal/image/docker"
@@ -149,7 +149,7 @@ func (c *Cloud) put(ctx context.Context, id, file string, mode int64, data []byt
 	_, _ = w.Write(data)
 	_ = w.Close()
 	return c.Call(ctx, "write "+file+" into a container", func(ctx context.Context) error {
-		return c.API.CopyToContainer(ctx, id, "/", &packed, container.CopyToContainerOptions{})
+		return c.CopyInto(ctx, id, "/", &packed)
 	})
 }
 
@@ -167,7 +167,7 @@ func (c *Cloud) hold(ctx context.Context, stack string) (release func(), err err
 	limited, cancel := context.WithTimeout(ctx, docker.CallTimeout)
 	defer cancel()
 	const action = "stop the supervisor from changing machines"
-	created, err := c.API.ContainerExecCreate(limited, s.id, container.ExecOptions{
+	created, err := c.API.ExecCreate(limited, s.id, client.ExecCreateOptions{
 		Cmd: []string{supervisorProgram, "hold"}, AttachStdin: true, AttachStdout: true, AttachStderr: true,
 	})
 	if errdefs.IsNotFound(err) || errdefs.IsConflict(err) {
@@ -176,7 +176,7 @@ func (c *Cloud) hold(ctx context.Context, stack string) (release func(), err err
 	if err != nil {
 		return nil, c.Explain(ctx, action, err)
 	}
-	streams, err := c.API.ContainerExecAttach(limited, created.ID, container.ExecAttachOptions{})
+	streams, err := c.API.ExecAttach(limited, created.ID, client.ExecAttachOptions{})
 	if err != nil {
 		return nil, c.Explain(ctx, action, err)
 	}

@@ -12,9 +12,10 @@ import (
 	"strings"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/image"
-	"github.com/docker/docker/api/types/mount"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/image"
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/client"
 
 	"devctl/internal/image/docker"
 )
@@ -32,14 +33,17 @@ func stackVolume(stack, name, target string, readOnly bool) mount.Mount {
 }
 
 func (c *Cloud) hasVolume(ctx context.Context, action, name string) (bool, error) {
-	_, err := docker.Query(ctx, c.Engine, action, c.API.VolumeInspect, name)
+	err := c.Call(ctx, action, func(ctx context.Context) error {
+		_, err := c.API.VolumeInspect(ctx, name, client.VolumeInspectOptions{})
+		return err
+	})
 	return err == nil, docker.IgnoreNotFound(err)
 }
 
 // removeVolume also succeeds if the volume does not exist.
 func (c *Cloud) removeVolume(ctx context.Context, action, name string) error {
 	return c.Call(ctx, action, func(ctx context.Context) error {
-		return docker.IgnoreNotFound(c.API.VolumeRemove(ctx, name, false))
+		return c.RemoveVolume(ctx, name)
 	})
 }
 
@@ -50,16 +54,12 @@ func readVolume(ctx context.Context, stack string, m mount.Mount, what string, e
 		return err
 	}
 	defer c.Close()
-	err = c.Call(ctx, "look for volume "+m.Source, func(ctx context.Context) error {
-		_, err := c.API.VolumeInspect(ctx, m.Source) // creating the container would create the volume
-		if errdefs.IsNotFound(err) {
-			return errNotInVolume
-		}
-		return err
-	})
-	if err != nil {
-		return err
+
+	exists, err := c.hasVolume(ctx, "look for volume "+m.Source, m.Source) // creating the container would create it
+	if err != nil || !exists {
+		return cmp.Or(err, errNotInVolume)
 	}
+
 	helper, err := c.createReader(ctx, stack, m)
 	if err != nil {
 		return err
@@ -72,9 +72,9 @@ func readVolume(ctx context.Context, stack string, m mount.Mount, what string, e
 // readMounted reads files from the volume of a container.
 func (c *Cloud) readMounted(ctx context.Context, id string, m mount.Mount, what string, each func(name string, r io.Reader) error) error {
 	return c.Call(ctx, "read volume "+m.Source, func(ctx context.Context) error {
-		packed, _, err := c.API.CopyFromContainer(ctx, id, path.Join(m.Target, what))
+		packed, err := c.CopyOut(ctx, id, path.Join(m.Target, what))
 		if errdefs.IsNotFound(err) {
-			if _, err := c.API.ContainerInspect(ctx, id); err != nil {
+			if _, err := c.InspectContainer(ctx, id); err != nil {
 				return err
 			}
 			return errNotInVolume
@@ -103,18 +103,21 @@ func (c *Cloud) readMounted(ctx context.Context, id string, m mount.Mount, what 
 // the oldest: a new one may belong to another command, which is about to remove it.
 func (c *Cloud) createReader(ctx context.Context, stack string, m mount.Mount) (id string, err error) {
 	err = c.Call(ctx, "check volume "+m.Source, func(ctx context.Context) error {
-		images, err := c.API.ImageList(ctx, image.ListOptions{})
+		images, err := c.API.ImageList(ctx, client.ImageListOptions{})
 		if err != nil {
 			return err
 		}
-		if len(images) == 0 {
+		if len(images.Items) == 0 {
 			return fmt.Errorf("there is no image to create a container from; `devctl up -s %s` builds one", stack)
 		}
-		oldest := slices.MinFunc(images, func(a, b image.Summary) int { return cmp.Compare(a.Created, b.Created) })
-		created, err := c.API.ContainerCreate(ctx, &container.Config{
-			Image: oldest.ID, Entrypoint: []string{"/bin/false"},
-			Labels: map[string]string{labelStack: stack, labelNode: "reader"},
-		}, &container.HostConfig{NetworkMode: "none", Mounts: []mount.Mount{m}}, nil, nil, "")
+		oldest := slices.MinFunc(images.Items, func(a, b image.Summary) int { return cmp.Compare(a.Created, b.Created) })
+		created, err := c.API.ContainerCreate(ctx, client.ContainerCreateOptions{
+			Config: &container.Config{
+				Image: oldest.ID, Entrypoint: []string{"/bin/false"},
+				Labels: map[string]string{labelStack: stack, labelNode: "reader"},
+			},
+			HostConfig: &container.HostConfig{NetworkMode: "none", Mounts: []mount.Mount{m}},
+		})
 		id = created.ID
 		return err
 	})

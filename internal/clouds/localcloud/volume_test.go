@@ -6,7 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/docker/docker/api/types/volume"
+	"github.com/moby/moby/client"
 
 	"devctl/internal/backup"
 	"devctl/internal/clouds/localcloud/localcloudtest"
@@ -32,7 +32,7 @@ func TestReadMounted(t *testing.T) {
 	if all, err := Backups(t.Context(), stack); err != nil || len(all) != 0 {
 		t.Errorf("without a volume there are the backups %v, %v", all, err)
 	}
-	if _, err := c.API.VolumeCreate(t.Context(), volume.CreateOptions{Name: BackupVolume(stack)}); err != nil {
+	if _, err := c.API.VolumeCreate(t.Context(), client.VolumeCreateOptions{Name: BackupVolume(stack)}); err != nil {
 		t.Fatal(err)
 	}
 	helper, err := c.createReader(t.Context(), stack, backupMount(stack, true))

@@ -22,7 +22,7 @@ func (e *Engine) MakeImage(ctx context.Context, image images.Service, log func(s
 			return err
 		}
 		return e.Call(ctx, fmt.Sprintf("tag image %q", image.From), func(ctx context.Context) error {
-			if err := e.API.ImageTag(ctx, from, image.Ref); err != nil {
+			if err := e.tag(ctx, from, image.Ref); err != nil {
 				return err
 			}
 			return e.claim(ctx, image.Stack+"."+image.Name, image.Ref) // services may use different versions of one image
@@ -73,7 +73,7 @@ func (e *Engine) tagSameBuild(ctx context.Context, ref string) (bool, error) {
 	same, err := e.ListImages(ctx, pattern, pattern+api.EnvironmentTag)
 	for _, other := range same {
 		// It may be for another processor, or another command may just remove it.
-		if usable, _ := e.ImageExists(ctx, other.ID); usable && e.API.ImageTag(ctx, other.ID, ref) == nil {
+		if usable, _ := e.ImageExists(ctx, other.ID); usable && e.tag(ctx, other.ID, ref) == nil {
 			return true, nil
 		}
 	}

@@ -14,7 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/docker/docker/api/types/versions"
+	"github.com/moby/moby/client"
+	"github.com/moby/moby/client/pkg/versions"
 
 	"devctl/api"
 	"devctl/images"
@@ -65,7 +66,7 @@ func (e *Engine) findBuilder(ctx context.Context) (b builder, err error) {
 		}
 	}
 	err = e.Call(ctx, "ask Docker for its version", func(ctx context.Context) error {
-		engine, err := e.API.Ping(ctx)
+		engine, err := e.API.Ping(ctx, client.PingOptions{})
 		b.OldEngine = versions.LessThan(engine.APIVersion, "1.42")
 		return err
 	})

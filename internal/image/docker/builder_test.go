@@ -11,7 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/docker/docker/api/types/container"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/client"
 
 	"devctl/images"
 	"devctl/internal/base/downloads"
@@ -109,8 +110,8 @@ func TestFailedBuild(t *testing.T) {
 			t.Errorf("BuildKit=%s: the error is\n%s", buildKit, shown)
 		}
 	}
-	all, err := e.API.ContainerList(t.Context(), container.ListOptions{All: true})
-	if err != nil || slices.ContainsFunc(all, func(one container.Summary) bool { return strings.Contains(one.Command, ref) }) {
+	all, err := e.API.ContainerList(t.Context(), client.ContainerListOptions{All: true})
+	if err != nil || slices.ContainsFunc(all.Items, func(one container.Summary) bool { return strings.Contains(one.Command, ref) }) {
 		t.Errorf("the container of the failed step is left (%v)", err)
 	}
 }

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/api/types/image"
-	"github.com/docker/docker/client"
+	"github.com/moby/moby/api/types/image"
+	"github.com/moby/moby/client"
 
 	"devctl/images"
 )
@@ -23,7 +22,7 @@ func (e *Engine) claim(ctx context.Context, user, ref string) error {
 	if IgnoreNotFound(err) != nil || slices.Contains(previous.RepoTags, ref) {
 		return err
 	}
-	if err := e.API.ImageTag(ctx, ref, own); err != nil {
+	if err := e.tag(ctx, ref, own); err != nil {
 		return err
 	}
 	return e.removeUnclaimed(ctx, repository)
@@ -59,11 +58,9 @@ func (e *Engine) removeUnclaimed(ctx context.Context, repository string) error {
 
 // ListImages returns the images with a name that matches one of the patterns.
 func (e *Engine) ListImages(ctx context.Context, patterns ...string) ([]image.Summary, error) {
-	selector := filters.NewArgs()
-	for _, pattern := range patterns {
-		selector.Add("reference", pattern)
-	}
-	return Query(ctx, e, "list images", e.API.ImageList, image.ListOptions{Filters: selector})
+	options := client.ImageListOptions{Filters: client.Filters{}.Add("reference", patterns...)}
+	found, err := e.Query(ctx, "list images", e.API.ImageList, options)
+	return found.Items, err
 }
 
 // ReleaseImages removes the images of a stack's services from Docker, except those in keep and those that other stacks

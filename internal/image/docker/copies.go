@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/docker/docker/api/types/image"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/images"
@@ -34,9 +34,9 @@ func (e *Engine) importCopies(ctx context.Context, s images.Service, log func(st
 	if err != nil {
 		return err
 	}
-	options := image.ImportOptions{Platform: e.platformName()}
+	options := client.ImageImportOptions{Platform: e.nodesPlatform()}
 	meter := layers.NewMeter("files of "+s.Name+": packing", size, log)
-	progress, err := e.API.ImageImport(ctx, image.ImportSource{Source: io.NewSectionReader(meter.Reading(file), 0, size), SourceName: "-"}, s.Ref, options)
+	progress, err := e.API.ImageImport(ctx, client.ImageImportSource{Source: io.NewSectionReader(meter.Reading(file), 0, size), SourceName: "-"}, s.Ref, options)
 	if err == nil {
 		err = awaitEnd(progress)
 	}

@@ -16,8 +16,7 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/client"
+	"github.com/moby/moby/client"
 
 	"devctl/internal/base/child"
 )
@@ -70,7 +69,7 @@ func Connect(opts ...client.Opt) (*Engine, error) {
 	if host := contextHost(); host != "" {
 		opts = append([]client.Opt{client.WithHost(host)}, opts...)
 	}
-	connection, err := client.NewClientWithOpts(append([]client.Opt{client.FromEnv, client.WithAPIVersionNegotiation()}, opts...)...)
+	connection, err := client.New(append([]client.Opt{client.FromEnv}, opts...)...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to Docker: %w; check DOCKER_HOST", err)
 	}
@@ -110,7 +109,7 @@ func (e *Engine) Call(ctx context.Context, action string, request func(context.C
 }
 
 // Query is Call for a single request with an answer.
-func Query[In, Out any](ctx context.Context, e *Engine, action string,
+func (e *Engine) Query[In, Out any](ctx context.Context, action string,
 	request func(context.Context, In) (Out, error), in In) (Out, error) {
 	limited, cancel := context.WithTimeout(ctx, CallTimeout)
 	defer cancel()
@@ -149,10 +148,6 @@ func Silent(err error) bool {
 }
 
 // Labelled returns a filter for objects with all given labels, each as "name=value".
-func Labelled(labels ...string) filters.Args {
-	args := filters.NewArgs()
-	for _, l := range labels {
-		args.Add("label", l)
-	}
-	return args
+func Labelled(labels ...string) client.Filters {
+	return client.Filters{}.Add("label", labels...)
 }

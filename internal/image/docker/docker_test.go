@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/moby/moby/client"
+
 	"devctl/images"
 )
 
@@ -15,7 +17,7 @@ func connect(t *testing.T) *Engine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := e.API.Ping(t.Context()); err != nil {
+	if _, err := e.API.Ping(t.Context(), client.PingOptions{}); err != nil {
 		t.Fatalf("these tests need a Docker engine: %v", err)
 	}
 	return e

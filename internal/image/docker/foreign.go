@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moby/moby/client"
+
 	"devctl/images"
 	"devctl/internal/image/layers"
 )
@@ -24,7 +26,7 @@ func (e *Engine) foreign(ctx context.Context) (bool, error) {
 	}
 	limited, cancel := context.WithTimeout(ctx, CallTimeout)
 	defer cancel()
-	engine, err := e.API.ServerVersion(limited)
+	engine, err := e.API.ServerVersion(limited, client.ServerVersionOptions{})
 	if err != nil {
 		return false, e.Explain(ctx, "ask Docker for its processor type", err)
 	}

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/build"
-	"github.com/docker/docker/api/types/image"
+	"github.com/moby/moby/api/types/build"
+	"github.com/moby/moby/client"
 
 	"devctl/images"
 	"devctl/internal/base/arch"
@@ -88,7 +88,7 @@ func (e *Engine) pullBase(ctx context.Context, registryBase string) error {
 	defer cancel()
 	// Docker answers after the registry has answered. After that, do not give up because of a slow connection.
 	silence := time.AfterFunc(registryTimeout, cancel)
-	answer, err := e.API.ImagePull(pulling, registryBase, image.PullOptions{Platform: e.platformName()})
+	answer, err := e.API.ImagePull(pulling, registryBase, e.pullOptions())
 	if !silence.Stop() && err == nil {
 		err = context.DeadlineExceeded
 		answer.Close()
@@ -173,13 +173,13 @@ func (e *Engine) tagBase(ctx context.Context, source string, base images.Image) 
 		return err
 	}
 	return e.Call(ctx, fmt.Sprintf("tag image %q", name), func(ctx context.Context) error {
-		return e.API.ImageTag(ctx, source, name)
+		return e.tag(ctx, source, name)
 	})
 }
 
 func (e *Engine) importImage(ctx context.Context, rootfs io.Reader) (id string, err error) {
-	options := image.ImportOptions{Platform: e.platformName()}
-	answer, err := e.API.ImageImport(ctx, image.ImportSource{Source: rootfs, SourceName: "-"}, "", options)
+	options := client.ImageImportOptions{Platform: e.nodesPlatform()}
+	answer, err := e.API.ImageImport(ctx, client.ImageImportSource{Source: rootfs, SourceName: "-"}, "", options)
 	if err != nil {
 		return "", e.Explain(ctx, "import the base image", err)
 	}
@@ -220,7 +220,7 @@ func (e *Engine) ensureImage(ctx context.Context, img images.Image, base string,
 	building, cancel := context.WithTimeout(ctx, buildTimeout)
 	defer cancel()
 	action := fmt.Sprintf("build image %q", img.Ref)
-	answer, err := e.API.ImageBuild(building, archive, build.ImageBuildOptions{
+	answer, err := e.API.ImageBuild(building, archive, client.ImageBuildOptions{
 		Tags:        []string{img.Ref},
 		Dockerfile:  "Containerfile",
 		BuildArgs:   arguments,
@@ -331,9 +331,14 @@ func (e *Engine) RemoveImages(ctx context.Context, repository string, keep ...st
 	})
 }
 
+func (e *Engine) tag(ctx context.Context, source, name string) error {
+	_, err := e.API.ImageTag(ctx, client.ImageTagOptions{Source: source, Target: name})
+	return err
+}
+
 // removeTag removes a name of an image, and with its last name the image, unless a container uses it.
 func (e *Engine) removeTag(ctx context.Context, tag string) error {
-	_, err := e.API.ImageRemove(ctx, tag, image.RemoveOptions{PruneChildren: true})
+	_, err := e.API.ImageRemove(ctx, tag, client.ImageRemoveOptions{PruneChildren: true})
 	if errdefs.IsConflict(err) || errdefs.IsNotFound(err) {
 		return nil
 	}

@@ -7,8 +7,8 @@ import (
 	"io"
 	"slices"
 
-	"github.com/docker/docker/api/types/image"
-	"github.com/docker/docker/api/types/versions"
+	"github.com/moby/moby/client"
+	"github.com/moby/moby/client/pkg/versions"
 
 	"devctl/internal/image/layers"
 )
@@ -76,7 +76,7 @@ type pusher struct {
 }
 
 // add adds an image to the receiver's archive.
-func (p pusher) add(ctx context.Context, ref string, found image.InspectResponse) error {
+func (p pusher) add(ctx context.Context, ref string, found client.ImageInspectResult) error {
 	archive := p.receiver.archive
 	config, err := p.read(ctx, ref, found)
 
@@ -103,8 +103,8 @@ func (p pusher) add(ctx context.Context, ref string, found image.InspectResponse
 // Docker asks for blobs by digests that only its manifest explains. So the first push is told that all of them exist. The
 // classic store still sends each layer that it has never pushed or pulled, and its ID of an image is that of the config.
 // After a build, that is all that is needed. Otherwise a second push brings the rest.
-func (p pusher) read(ctx context.Context, ref string, found image.InspectResponse) (config []byte, err error) {
-	if err := p.engine.API.ImageTag(ctx, ref, p.name); err != nil {
+func (p pusher) read(ctx context.Context, ref string, found client.ImageInspectResult) (config []byte, err error) {
+	if err := p.engine.tag(ctx, ref, p.name); err != nil {
 		return nil, err
 	}
 	if len(found.RepoTags)+len(found.RepoDigests) > 0 { // Docker deletes an image with its last name
@@ -161,7 +161,7 @@ func (p pusher) choosesPlatform() bool {
 }
 
 func (p pusher) push(ctx context.Context) error {
-	options := image.PushOptions{RegistryAuth: noLogin, Platform: p.engine.platform(ctx, choosingAPI)}
+	options := client.ImagePushOptions{RegistryAuth: noLogin, Platform: p.engine.platform(ctx, choosingAPI)}
 	progress, err := p.engine.API.ImagePush(ctx, p.name, options)
 	if err != nil {
 		return err

@@ -18,8 +18,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/client"
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -27,6 +25,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/random"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/images"
@@ -78,9 +78,9 @@ func TestOnlyNewLayersLeaveAnotherMachine(t *testing.T) {
 
 			check(t, e.Close())
 			poll.Until(t, "the tunnel is gone", func() error {
-				left, err := e.API.ContainerList(t.Context(), container.ListOptions{All: true})
-				if len(left) > 0 {
-					return fmt.Errorf("%d containers are left", len(left))
+				left, err := e.API.ContainerList(t.Context(), client.ContainerListOptions{All: true})
+				if len(left.Items) > 0 {
+					return fmt.Errorf("%d containers are left", len(left.Items))
 				}
 				return err
 			})
@@ -113,7 +113,7 @@ func testReadLayers(t *testing.T, e *Engine) {
 	first, old := build("1")
 	second, changed := build("2")
 	worker := repository + "-worker:2"
-	check(t, e.API.ImageTag(t.Context(), second, worker))
+	check(t, e.tag(t.Context(), second, worker))
 
 	for _, step := range []struct {
 		name   string
@@ -255,16 +255,16 @@ exec dockerd --config-file=/shared/daemon.json --host=unix:///shared/sock --grou
 		NetworkMode: "none", CgroupnsMode: "private", Binds: []string{dir + ":/shared"},
 		CapAdd: []string{"SYS_ADMIN", "NET_ADMIN"}, SecurityOpt: []string{"seccomp=unconfined", "apparmor=unconfined"},
 	}
-	created, err := host.API.ContainerCreate(t.Context(), &config, &isolated, nil, nil, "")
+	created, err := host.API.ContainerCreate(t.Context(), client.ContainerCreateOptions{Config: &config, HostConfig: &isolated})
 	check(t, err)
 	t.Cleanup(func() { check(t, host.RemoveContainer(context.Background(), created.ID)) })
-	check(t, host.API.ContainerStart(t.Context(), created.ID, container.StartOptions{}))
+	check(t, host.StartContainer(t.Context(), created.ID))
 
 	e, err := Connect(client.WithHost("unix://" + filepath.Join(dir, "sock")))
 	check(t, err)
 	e.Daemon = program.Built(t, images.DaemonBinary)
 	poll.Until(t, "the other Docker answers", func() error {
-		_, err := e.API.Ping(t.Context())
+		_, err := e.API.Ping(t.Context(), client.PingOptions{})
 		return err
 	})
 	return e

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/docker/docker/api/types/volume"
-	"github.com/docker/docker/client"
+	"github.com/moby/moby/api/types/volume"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/images"
@@ -87,13 +87,13 @@ func (e *Engine) createLease(ctx context.Context, name string, kept []string, li
 	if strings.HasPrefix(name, cacheLeasePrefix) {
 		labels[LabelCache], labels[LabelImages] = "true", labels[LabelLease]
 	}
-	_, err := Query(ctx, e, "reserve images", e.API.VolumeCreate, volume.CreateOptions{Name: name, Labels: labels})
+	_, err := e.Query(ctx, "reserve images", e.API.VolumeCreate, client.VolumeCreateOptions{Name: name, Labels: labels})
 	return err
 }
 
 func (e *Engine) removeLease(ctx context.Context, name string) error {
 	return e.Call(ctx, "release reserved images", func(ctx context.Context) error {
-		return e.API.VolumeRemove(ctx, name, true)
+		return e.RemoveVolume(ctx, name)
 	})
 }
 
@@ -102,24 +102,23 @@ func (e *Engine) Leased(ctx context.Context) ([]string, error) { return e.SweepL
 
 // EndCacheLeases ends the leases of LeaseCache, and returns the images that deployments have leased.
 func (e *Engine) EndCacheLeases(ctx context.Context) ([]string, error) {
-	return e.SweepLeases(ctx, func(lease *volume.Volume) bool {
+	return e.SweepLeases(ctx, func(lease volume.Volume) bool {
 		return expired(lease) || strings.HasPrefix(lease.Name, cacheLeasePrefix)
 	})
 }
 
-func expired(lease *volume.Volume) bool {
+func expired(lease volume.Volume) bool {
 	end, err := time.Parse(time.RFC3339, lease.Labels[labelExpires])
 	return err != nil || end.Before(time.Now())
 }
 
 // SweepLeases removes the leases that have ended, and returns the images and stores of the others.
-func (e *Engine) SweepLeases(ctx context.Context, ended func(*volume.Volume) bool) (kept []string, _ error) {
-	options := volume.ListOptions{Filters: Labelled(LabelLease)}
-	found, err := Query(ctx, e, "list reserved images", e.API.VolumeList, options)
+func (e *Engine) SweepLeases(ctx context.Context, ended func(volume.Volume) bool) (kept []string, _ error) {
+	found, err := e.Volumes(ctx, "list reserved images", Labelled(LabelLease))
 	if err != nil {
 		return nil, err
 	}
-	for _, lease := range found.Volumes {
+	for _, lease := range found {
 		if !ended(lease) {
 			kept = append(kept, strings.Fields(lease.Labels[LabelLease])...)
 		} else if err := e.removeLease(ctx, lease.Name); err != nil {

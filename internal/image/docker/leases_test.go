@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/volume"
+	"github.com/moby/moby/api/types/volume"
+	"github.com/moby/moby/client"
 
 	"devctl/images"
 )
@@ -18,7 +19,7 @@ import (
 // endLeasesOf ends the leases of all images and stores with this text in their names.
 func endLeasesOf(t *testing.T, e *Engine, text string) {
 	t.Helper()
-	matches := func(lease *volume.Volume) bool { return strings.Contains(lease.Labels[LabelLease], text) }
+	matches := func(lease volume.Volume) bool { return strings.Contains(lease.Labels[LabelLease], text) }
 	if _, err := e.SweepLeases(context.Background(), matches); err != nil {
 		t.Error(err)
 	}
@@ -33,7 +34,7 @@ func TestLeaseOfKilledCommandExpires(t *testing.T) {
 	if leased, err := e.Leased(t.Context()); err != nil || slices.Contains(leased, "lckilled") {
 		t.Errorf("leased are %v: %v", leased, err)
 	}
-	if _, err := e.API.VolumeInspect(t.Context(), name); !errdefs.IsNotFound(err) {
+	if _, err := e.API.VolumeInspect(t.Context(), name, client.VolumeInspectOptions{}); !errdefs.IsNotFound(err) {
 		t.Errorf("its volume exists: %v", err)
 	}
 }
@@ -59,8 +60,8 @@ func TestReleasesSeeLeasedImages(t *testing.T) {
 	if err := e.LeaseCache(t.Context(), []images.Image{{Ref: ref}}); err != nil {
 		t.Fatal(err)
 	}
-	options := volume.ListOptions{Filters: Labelled("devctl.cache=true", "devctl.images="+ref)}
-	if found, err := e.API.VolumeList(t.Context(), options); err != nil || len(found.Volumes) != 1 {
-		t.Errorf("%d volumes name the image, want 1: %v", len(found.Volumes), err)
+	options := client.VolumeListOptions{Filters: Labelled("devctl.cache=true", "devctl.images="+ref)}
+	if found, err := e.API.VolumeList(t.Context(), options); err != nil || len(found.Items) != 1 {
+		t.Errorf("%d volumes name the image, want 1: %v", len(found.Items), err)
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/docker/docker/api/types/container"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/client"
 )
 
 // packageList is where dpkg lists the installed packages.
@@ -19,9 +20,13 @@ func (e *Engine) PackageList(ctx context.Context, stack, ref string) (list []byt
 		return nil, err
 	}
 	err = e.Call(ctx, fmt.Sprintf("list the packages of image %q", ref), func(ctx context.Context) (err error) {
-		created, err := e.API.ContainerCreate(ctx, &container.Config{
-			Image: ref, Entrypoint: []string{"/bin/false"}, Labels: map[string]string{LabelStack: stack, LabelNode: "reader"},
-		}, &container.HostConfig{NetworkMode: "none"}, nil, e.platform(ctx, "1.41"), "")
+		created, err := e.API.ContainerCreate(ctx, client.ContainerCreateOptions{
+			Config: &container.Config{
+				Image: ref, Entrypoint: []string{"/bin/false"}, Labels: map[string]string{LabelStack: stack, LabelNode: "reader"},
+			},
+			HostConfig: &container.HostConfig{NetworkMode: "none"},
+			Platform:   e.platform(ctx, "1.41"),
+		})
 		if err != nil {
 			return err
 		}

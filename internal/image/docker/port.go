@@ -17,9 +17,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/image"
-	"github.com/docker/docker/pkg/stdcopy"
+	"github.com/moby/moby/api/pkg/stdcopy"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/image"
+	"github.com/moby/moby/client"
 
 	"devctl/api"
 	"devctl/images"
@@ -89,7 +90,8 @@ func (e *Engine) listen(ctx context.Context) (address string, _ error) {
 		http.NotFound(w, r)
 	}))
 	defer stop()
-	_, _ = e.API.DistributionInspect(ctx, here.Addr().String()+"/"+probe, noLogin) // it fails in both cases
+	anonymous := client.DistributionInspectOptions{EncodedRegistryAuth: noLogin}
+	_, _ = e.API.DistributionInspect(ctx, here.Addr().String()+"/"+probe, anonymous) // it fails in both cases
 	if arrived.Load() {
 		return here.Addr().String(), nil
 	}
@@ -117,7 +119,7 @@ func (e *Engine) openTunnel(ctx context.Context) (_ net.Listener, address string
 		NetworkMode: "host", UsernsMode: "host", CapDrop: []string{"ALL"}, ReadonlyRootfs: true,
 		AutoRemove: true, LogConfig: container.LogConfig{Type: "none"},
 	}
-	created, err := e.API.ContainerCreate(ctx, &config, &host, nil, nil, "")
+	created, err := e.API.ContainerCreate(ctx, client.ContainerCreateOptions{Config: &config, HostConfig: &host})
 	if err != nil {
 		return nil, "", err
 	}
@@ -127,12 +129,12 @@ func (e *Engine) openTunnel(ctx context.Context) (_ net.Listener, address string
 		}
 	}()
 
-	streams := container.AttachOptions{Stream: true, Stdin: true, Stdout: true, Stderr: true}
+	streams := client.ContainerAttachOptions{Stream: true, Stdin: true, Stdout: true, Stderr: true}
 	attached, err := e.API.ContainerAttach(ctx, created.ID, streams)
 	if err != nil {
 		return nil, "", err
 	}
-	if err := e.API.ContainerStart(ctx, created.ID, container.StartOptions{}); err != nil {
+	if err := e.StartContainer(ctx, created.ID); err != nil {
 		attached.Close()
 		return nil, "", err
 	}
@@ -173,7 +175,7 @@ func (e *Engine) tunnelImage(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("pack the program for the tunnel: %w", err)
 	}
 
-	progress, err := e.API.ImageImport(ctx, image.ImportSource{Source: &root, SourceName: "-"}, ref, image.ImportOptions{})
+	progress, err := e.API.ImageImport(ctx, client.ImageImportSource{Source: &root, SourceName: "-"}, ref, client.ImageImportOptions{})
 	if err != nil {
 		return "", err
 	}

@@ -83,7 +83,7 @@ func (e *Engine) LoadImage(ctx context.Context, archive io.Reader) error {
 	defer cancel()
 	progress, err := e.API.ImageLoad(limited, archive)
 	if err == nil {
-		err = awaitEnd(progress.Body)
+		err = awaitEnd(progress)
 	}
 	return e.Explain(ctx, "load an image", err)
 }

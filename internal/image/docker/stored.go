@@ -2,8 +2,6 @@ package docker
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -14,10 +12,10 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/distribution/reference"
-	"github.com/docker/docker/api/types/image"
-	"github.com/docker/docker/api/types/registry"
-	"github.com/docker/docker/api/types/versions"
-	"github.com/docker/docker/client"
+	"github.com/moby/moby/api/pkg/authconfig"
+	"github.com/moby/moby/api/types/registry"
+	"github.com/moby/moby/client"
+	"github.com/moby/moby/client/pkg/versions"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"devctl/api"
@@ -31,11 +29,11 @@ func (e *Engine) usesContainerd(ctx context.Context) (bool, error) {
 	if known := e.containerd.Load(); known != nil {
 		return *known, nil
 	}
-	info, err := e.API.Info(ctx)
+	info, err := e.API.Info(ctx, client.InfoOptions{})
 	if err != nil {
 		return false, err
 	}
-	uses := slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
+	uses := slices.Contains(info.Info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
 	e.containerd.Store(&uses)
 	return uses, nil
 }
@@ -46,22 +44,29 @@ func (e *Engine) platform(ctx context.Context, since string) *ocispec.Platform {
 	if e.Architecture == "" {
 		return nil
 	}
-	if engine, err := e.API.ServerVersion(ctx); err != nil || engine.Arch == e.Architecture || versions.LessThan(e.API.ClientVersion(), since) {
+	if engine, err := e.API.ServerVersion(ctx, client.ServerVersionOptions{}); err != nil || engine.Arch == e.Architecture || versions.LessThan(e.API.ClientVersion(), since) {
 		return nil
 	}
-	return &ocispec.Platform{OS: "linux", Architecture: e.Architecture}
+	return new(e.nodesPlatform())
 }
 
-// platformName returns the nodes' platform, or "" for that of Docker.
-func (e *Engine) platformName() string {
+// nodesPlatform returns the nodes' platform. It is empty for that of Docker.
+func (e *Engine) nodesPlatform() ocispec.Platform {
 	if e.Architecture == "" {
-		return ""
+		return ocispec.Platform{}
 	}
-	return "linux/" + e.Architecture
+	return ocispec.Platform{OS: "linux", Architecture: e.Architecture}
+}
+
+func (e *Engine) pullOptions() client.ImagePullOptions {
+	if e.Architecture == "" {
+		return client.ImagePullOptions{}
+	}
+	return client.ImagePullOptions{Platforms: []ocispec.Platform{e.nodesPlatform()}}
 }
 
 // inspect describes an image on this machine. Its ID is empty if there is none, or only one for other processors.
-func (e *Engine) inspect(ctx context.Context, ref string) (found image.InspectResponse, err error) {
+func (e *Engine) inspect(ctx context.Context, ref string) (found client.ImageInspectResult, err error) {
 	foreign := func() bool { return e.Architecture != "" && e.Architecture != found.Architecture }
 	err = e.Call(ctx, fmt.Sprintf("look for image %q", ref), func(ctx context.Context) error {
 		found, err = e.API.ImageInspect(ctx, ref)
@@ -72,7 +77,7 @@ func (e *Engine) inspect(ctx context.Context, ref string) (found image.InspectRe
 			}
 		}
 		if errdefs.IsNotFound(err) || err == nil && foreign() {
-			found, err = image.InspectResponse{}, nil
+			found, err = client.ImageInspectResult{}, nil
 		}
 		return err
 	})
@@ -95,7 +100,7 @@ func (e *Engine) ImagePorts(ctx context.Context, ref string) ([]int, error) {
 	return exposedPorts(found), err
 }
 
-func exposedPorts(found image.InspectResponse) []int {
+func exposedPorts(found client.ImageInspectResult) []int {
 	if found.Config == nil {
 		return nil
 	}
@@ -108,7 +113,7 @@ func (e *Engine) ImageVolumes(ctx context.Context, ref string) ([]string, error)
 	return declaredVolumes(found), err
 }
 
-func declaredVolumes(found image.InspectResponse) []string {
+func declaredVolumes(found client.ImageInspectResult) []string {
 	if found.Config == nil {
 		return nil
 	}
@@ -224,9 +229,9 @@ func (e *Engine) pullAs(ctx context.Context, ref, login string) error {
 	if err != nil {
 		return err
 	}
-	options := image.PullOptions{Platform: e.platformName()}
+	options := e.pullOptions()
 	user, password, _ := strings.Cut(login, ":")
-	options.RegistryAuth, err = registry.EncodeAuthConfig(registry.AuthConfig{Username: user, Password: password, ServerAddress: reference.Domain(name)})
+	options.RegistryAuth, err = authconfig.Encode(registry.AuthConfig{Username: user, Password: password, ServerAddress: reference.Domain(name)})
 	if err != nil {
 		return err
 	}
@@ -240,15 +245,6 @@ func (e *Engine) pullAs(ctx context.Context, ref, login string) error {
 // awaitEnd reads Docker's messages about a transfer, and returns its error.
 func awaitEnd(progress io.ReadCloser) error {
 	defer progress.Close()
-	for messages := json.NewDecoder(progress); ; {
-		var message struct{ ErrorDetail struct{ Message string } }
-		switch err := messages.Decode(&message); {
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
-			return err
-		case message.ErrorDetail.Message != "":
-			return errors.New(message.ErrorDetail.Message)
-		}
-	}
+	_, err := drain(progress)
+	return err
 }
