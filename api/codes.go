@@ -8,7 +8,7 @@ import (
 // Code names a kind of condition. A released code keeps its name and its meaning.
 type Code string
 
-// Meaning is what all conditions with one code have in common.
+// Meaning is what all conditions with one code have in common. Code.Alarm says how users hear of them.
 type Meaning struct {
 	About About
 	// Severity is the usual one. The conditions of an environment are only notes, because they harm no visitor.
@@ -101,6 +101,9 @@ var (
 
 // The codes of databases.
 var (
+	// CodeNoReplica is also for Redis and replicated volumes. It is a note, because other conditions say what is wrong.
+	CodeNoReplica = define("no-replica", AboutPostgres, SeverityNote)
+
 	CodePostgresDown        = define("postgres-down", AboutPostgres, SeverityDown)
 	CodePostgresIncomplete  = define("postgres-incomplete", AboutPostgres, SeverityDegraded) // a member is not in sync
 	CodePostgresConnections = define("postgres-connections", AboutPostgres, SeverityDegraded)
@@ -159,6 +162,7 @@ func (code Code) Meaning() Meaning { return meanings[code] }
 func (code Code) HasOwnEvents() bool {
 	covered := []Code{
 		CodeInstanceFailing, CodeAddonFailing, CodeServiceDown, CodeTaskFailed, CodeHTTPSUnissued, CodePostgresIncomplete,
+		CodeNoReplica,
 	}
 	return code.Meaning().Blocks || slices.Contains(covered, code)
 }

@@ -16,6 +16,7 @@ type Condition struct {
 	// About says what the subject is, and Subject is its name. For the stack, it is empty or names a part.
 	About   About  `json:"about"`
 	Subject string `json:"subject,omitempty"`
+	Part    string `json:"part,omitempty"` // tells its conditions with one code apart, such as a disk or a shard
 	App     string `json:"app,omitempty"`  // that owns the subject
 	Node    string `json:"node,omitempty"` // where it happens
 	Unit    string `json:"unit,omitempty"` // on that node
@@ -136,16 +137,19 @@ func (st *Status) Add(more ...Condition) {
 	st.Healthy = len(st.Conditions.Blocking()) == 0
 }
 
-// setConditions stores the conditions, the worst first, and their sentences.
+// setConditions stores the conditions, the worst first, and the groups and sentences that users see.
 func (st *Status) setConditions(all Conditions) {
 	slices.SortStableFunc(all, func(a, b Condition) int {
 		return cmp.Compare(slices.Index(worstFirst, a.Severity), slices.Index(worstFirst, b.Severity))
 	})
 
 	st.Conditions = append(Conditions{}, all...) // never null in JSON
-	st.Problems = append([]string{}, all.Sentences()...)
-	st.Outages = all.At(SeverityDown).Sentences()
-	st.Notes = all.At(SeverityProgress, SeverityNote).Sentences()
+	st.Groups = all.Groups()
+
+	entries := all.Grouped()
+	st.Problems = append([]string{}, entries.Sentences()...)
+	st.Outages = entries.At(SeverityDown).Sentences()
+	st.Notes = entries.At(SeverityProgress, SeverityNote).Sentences()
 }
 
 // Works reports whether the stack is Healthy, and nothing is down. Users and their scripts ask for that.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -36,8 +37,36 @@ func TestFieldsFollowFromConditions(t *testing.T) {
 		}
 
 		got.Conditions = nil
+		got.Groups = nil
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
+	}
+}
+
+func TestManySubjectsAreOneEntry(t *testing.T) {
+	t.Parallel()
+	var st Status
+	for i := range 81 {
+		host := fmt.Sprintf("h%d.test", i)
+		st.Add(CodeHTTPSUnissued.Of(host, "%s has no certificate", host).WithNext("ca.test is down"))
+	}
+	for i := range 5 { // one subject
+		st.Add(CodeUnitFailing.Of("worker-1", "unit %d fails", i))
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		st.Add(CodeServiceDown.Of(name, "%s is down", name))
+	}
+
+	want := []string{
+		"a is down", "b is down", "c is down",
+		"81 hosts (h0.test, h1.test, h10.test and 78 more), for example: h0.test has no certificate; ca.test is down",
+		"unit 0 fails", "unit 1 fails", "unit 2 fails", "unit 3 fails", "unit 4 fails",
+	}
+	if diff := cmp.Diff(want, st.Problems); diff != "" {
+		t.Fatalf("(-want +got):\n%s", diff)
+	}
+	if hosts := st.Groups[3]; len(hosts.Subjects) != 81 || hosts.Subject != "" || len(st.Conditions) != 89 {
+		t.Errorf("%d conditions have the group %+v", len(st.Conditions), hosts)
 	}
 }

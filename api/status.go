@@ -13,14 +13,16 @@ type Status struct {
 	App string `json:"app,omitempty"`
 	// Apps are the names of all apps.
 	Apps []string `json:"apps,omitempty"`
-	// Conditions are all that is wrong or in progress, the worst first. The next five fields follow from them.
+	// Conditions are all that is wrong or in progress, the worst first. The next six fields follow from them.
 	Conditions Conditions `json:"conditions"`
+	// Groups are the conditions as users see them: many that are alike are one entry.
+	Groups []Group `json:"groups,omitempty"`
 	// Verdict says whether visitors are served.
 	Verdict Verdict `json:"verdict,omitempty"`
 	// Healthy is set if the nodes and devctl's own parts work, so that machines may change. It ignores the stack's own
 	// services and databases, because a change may be their repair. `devctl status` prints Works in its place.
 	Healthy  bool            `json:"healthy"`
-	Problems []string        `json:"problems"`          // each condition as text
+	Problems []string        `json:"problems"`          // each group as text
 	Outages  []string        `json:"outages,omitempty"` // the problems that make the verdict "down"
 	Notes    []string        `json:"notes,omitempty"`   // the problems that do not change the verdict
 	Deployed string          `json:"deployed"`          // revision of the desired deployment, "" if none

@@ -36,7 +36,7 @@ func statusLines(st view.Status, verbose bool, now time.Time, s output.Style) []
 			lines = append(append(lines, ""), section...)
 		}
 	}
-	return append(lines, problemLines(st.Status, s)...)
+	return append(lines, problemLines(st.Status, verbose, s)...)
 }
 
 // table returns no lines for a grid without rows.

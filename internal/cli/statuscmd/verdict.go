@@ -56,11 +56,16 @@ func asOf(seen, now time.Time) string {
 	return " (as of " + ago(now.Sub(seen)) + ")"
 }
 
-// problemLines lists the conditions, the worst first.
-func problemLines(st api.Status, s output.Style) (lines []string) {
+// problemLines lists the conditions, the worst first. Unless verbose is set, many that are alike share a line.
+func problemLines(st api.Status, verbose bool, s output.Style) (lines []string) {
+	entries := st.Conditions
+	if !verbose {
+		entries = entries.Grouped()
+	}
+
 	titles := map[api.Severity]string{api.SeverityDown: "Down", api.SeverityProgress: "In progress", api.SeverityNote: "Notes"}
 	section := ""
-	for _, c := range st.Conditions {
+	for _, c := range entries {
 		if title := cmp.Or(titles[c.Severity], "Problems"); title != section {
 			section = title
 			lines = append(lines, "", s.Bold(title))
