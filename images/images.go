@@ -23,8 +23,8 @@ import (
 
 // The Debian releases of images.
 const (
-	Suite  = "bookworm" // Debian 12, for all images that name no other
-	Trixie = "trixie"   // Debian 13
+	Suite    = "trixie"   // Debian 13, for all images but one
+	Bookworm = "bookworm" // Debian 12, for Redis 7.0: a later Redis writes files that neither it nor Valkey reads
 )
 
 // Etcd is the name of the one image that only runs static programs.
@@ -64,8 +64,7 @@ func (i Image) Release() string { return cmp.Or(i.Suite, Suite) }
 // Extra is an image that only some stacks have.
 type Extra struct {
 	Name    string
-	Sources fs.FS  // has a folder of this name with a Containerfile
-	Suite   string // as in Image
+	Sources fs.FS // has a folder of this name with a Containerfile
 }
 
 // Set contains everything that a stack's machines boot and run.
@@ -90,9 +89,19 @@ var services = []struct {
 	suite    string // as in Image
 }{
 	{name: Etcd, binaries: []string{"etcd", "etcdctl"}},
-	{name: Proxy, suite: Trixie},
+	{name: Proxy},
 	{name: "keepalived"},
-	{name: "redis"},
+	{name: "redis", suite: Bookworm},
+}
+
+// ReleaseOf returns the Debian release of the image with this name.
+func ReleaseOf(name string) string {
+	for _, s := range services {
+		if s.name == name && s.suite != "" {
+			return s.suite
+		}
+	}
+	return Suite
 }
 
 // OfRole are the images that the machines of a role run in every stack.
@@ -142,7 +151,7 @@ func (s *Set) Including(others []Extra, packages Packages) (*Set, error) {
 		if err != nil {
 			return nil, err
 		}
-		image.Optional, image.Suite = true, other.Suite
+		image.Optional = true
 		set.Services = append(set.Services, image)
 	}
 	slices.SortFunc(set.Services, func(a, b Image) int { return strings.Compare(a.Name, b.Name) })
@@ -152,13 +161,13 @@ func (s *Set) Including(others []Extra, packages Packages) (*Set, error) {
 
 // With returns the same images with the names that they have with other packages.
 func (s *Set) With(packages Packages) *Set {
-	set := &Set{Base: s.Base.named(Suite, packages), Daemon: s.Daemon}
+	set := &Set{Base: s.BaseOf(Suite, packages), Daemon: s.Daemon}
 	set.Node = s.Node.named(set.Base.Ref, packages)
 	identity := set.Node.Ref // the node image writes the bundle and must be able to read it
 	for _, image := range s.Services {
 		switch {
 		case image.Name == Etcd: // do not replace main nodes because of new libraries
-			image = image.named(s.Base.named(Suite, nil).Ref, nil)
+			image = image.named(s.BaseOf(Suite, nil).Ref, nil)
 		case image.Suite != "":
 			image.Base = new(s.BaseOf(image.Suite, packages))
 			image = image.named(image.Base.Ref, packages)
@@ -174,10 +183,15 @@ func (s *Set) With(packages Packages) *Set {
 	return set
 }
 
-// BaseOf returns the base for another Debian release than Suite. It has a repository of its own, so that a stack that does not
-// use it does not remove it as an old version.
+// BaseOf returns the base for a Debian release. Each has a repository of its own, so that neither removes the other as an
+// old version.
 func (s *Set) BaseOf(suite string, packages Packages) Image {
-	return Image{Name: s.Base.Name + "-" + suite, Files: s.Base.Files, Suite: suite}.named(suite, packages)
+	base := Image{Name: "base-" + suite, Files: s.Base.Files}
+	if suite == Bookworm {
+		base.Name = "base"
+		base.Suite = suite
+	}
+	return base.named(suite, packages)
 }
 
 // named returns the image with its name, which depends on its parent, its sources and the versions of its packages.
@@ -263,12 +277,14 @@ func (s *Set) Refs() []string {
 }
 
 // Ref returns the reference of a service's image. It panics if the name is unknown.
-func (s *Set) Ref(service string) string {
+func (s *Set) Ref(service string) string { return s.image(service).Ref }
+
+func (s *Set) image(service string) Image {
 	i := slices.IndexFunc(s.Services, func(image Image) bool { return image.Name == service })
 	if i < 0 {
 		panic("unknown service image " + service)
 	}
-	return s.Services[i].Ref
+	return s.Services[i]
 }
 
 // Etcd returns the reference of etcd's image.

@@ -11,13 +11,13 @@ import (
 // Common stands for all images of one Debian release except Etcd, as the image of a package.
 const Common = "all"
 
-// Listed returns the name of an image in Packages. Another release than the usual one comes first, as in trixie:postgres and
+// Listed returns the name of an image in Packages. A release after Debian 12 comes first, as in trixie:postgres and
 // trixie:all, because two releases have no versions in common.
 func (i Image) Listed() string {
-	if i.Suite == "" {
+	if i.Suite == Bookworm {
 		return i.Name
 	}
-	return i.Suite + ":" + i.Name
+	return i.Release() + ":" + i.Name
 }
 
 // common returns the name for all images with the same release as a listed one.

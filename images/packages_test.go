@@ -80,14 +80,13 @@ func TestNamesFollowPackages(t *testing.T) {
 		}
 		return all
 	}
-	for name, want := range map[string][]string{"redis": {"redis"}, "node": {"node"}, Common: {"base", "keepalived", "node", "redis"}} {
-		packages := slices.Clone(testPackages)
-		for i := range packages {
-			if packages[i].Image == name {
-				packages[i].New += "1"
-			}
-		}
-		after := set.With(packages)
+	for name, want := range map[string][]string{
+		"redis":       {"redis"},
+		Common:        {"redis"},
+		"trixie:node": {"node"},
+		"trixie:all":  {"base-trixie", "haproxy", "keepalived", "node"},
+	} {
+		after := set.With(append(slices.Clone(testPackages), Package{Image: name, Name: "zlib", New: "1.3"}))
 		old := refs(before)
 		var changed []string
 		for image, ref := range refs(after) {

@@ -1,22 +1,19 @@
 package images
 
+import "cmp"
+
 // Standalone returns one image with its Base, under the name that it has in a Set. It needs none of the nodes' programs.
 // Without Sources, it is an image that every stack has.
 func Standalone(e Extra, packages Packages) (Image, error) {
-	if e.Sources == nil {
-		e.Sources = sources
+	set, err := Load(nil, packages)
+	if err == nil && e.Sources != nil {
+		set, err = set.Including([]Extra{e}, packages)
 	}
-	base, err := load(sources, nil, "base", nil)
 	if err != nil {
 		return Image{}, err
 	}
-	set, err := (&Set{Base: base}).Including([]Extra{e}, packages)
-	if err != nil {
-		return Image{}, err
-	}
-	image := set.Services[0]
-	if image.Base == nil {
-		image.Base = &set.Base
-	}
+
+	image := set.image(e.Name)
+	image.Base = cmp.Or(image.Base, &set.Base)
 	return image, nil
 }

@@ -8,42 +8,32 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// onTrixie returns the images of a stack with one image on Debian 13, and that image.
-func onTrixie(t *testing.T, packages Packages) (*Set, Image) {
-	t.Helper()
-	db := Extra{Name: "db", Sources: fstest.MapFS{"db/Containerfile": {}}, Suite: Trixie}
-	set, err := load4test(t, binaries()).Including([]Extra{db, db}, packages)
+func TestOnlyRedisStaysOnDebian12(t *testing.T) {
+	t.Parallel()
+	db := Extra{Name: "db", Sources: fstest.MapFS{"db/Containerfile": {}}}
+	set, err := load4test(t, binaries()).Including([]Extra{db, db}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return set, set.Services[0]
-}
 
-func TestOtherSuiteKeepsNames(t *testing.T) {
-	t.Parallel()
-	for _, packages := range []Packages{nil, testPackages} {
-		usual := load4test(t, binaries()).With(packages)
-		set, db := onTrixie(t, append(slices.Clone(packages), Package{Image: "trixie:db", Name: "openssl", New: "3.5"}))
-		if d := cmp.Diff(append([]Image{usual.Base, usual.Node}, usual.Services...), append([]Image{set.Base, set.Node}, set.Services[1:]...)); d != "" {
-			t.Errorf("the other images changed:\n%s", d)
+	var got []string
+	for _, image := range append([]Image{set.Node}, set.Services...) {
+		base := set.Base
+		if image.Base != nil {
+			base = *image.Base
 		}
-		if db.Base.Name != "base-trixie" || db.Base.Release() != Trixie || set.Base.Release() != Suite {
-			t.Errorf("the bases are %s on %s, and %s on %s", db.Base.Name, db.Base.Release(), set.Base.Name, set.Base.Release())
+		if base.Release() != image.Release() || base.Release() != ReleaseOf(image.Name) {
+			t.Errorf("%s is listed for %s, and built on %s", image.Name, image.Release(), base.Release())
 		}
+		got = append(got, image.Listed()+" on "+base.Name)
 	}
-}
 
-func TestNamesFollowTheirSuite(t *testing.T) {
-	t.Parallel()
-	usual, before := onTrixie(t, nil)
-	for image, want := range map[string][2]bool{Common: {false, false}, "trixie:db": {false, true}, "trixie:all": {true, true}} {
-		set, after := onTrixie(t, Packages{{Image: image, Name: "openssl", New: "3"}})
-		if got := [2]bool{after.Base.Ref != before.Base.Ref, after.Ref != before.Ref}; got != want {
-			t.Errorf("a package of %s: the base and the image changed: %v, want %v", image, got, want)
-		}
-		if changed := set.Ref(Proxy) != usual.Ref(Proxy); changed != want[0] {
-			t.Errorf("a package of %s: the proxy changed: %t", image, changed)
-		}
+	want := []string{
+		"trixie:node on base-trixie", "trixie:db on base-trixie", "trixie:etcd on base-trixie",
+		"trixie:haproxy on base-trixie", "trixie:keepalived on base-trixie", "redis on base",
+	}
+	if d := cmp.Diff(want, got); d != "" {
+		t.Error(d)
 	}
 }
 

@@ -149,7 +149,7 @@ func (s *Spec) Images(set *images.Set) (*images.Set, error) {
 	var others []images.Extra
 	for _, image := range s.kindImages() {
 		if image.Sources != nil {
-			others = append(others, images.Extra{Name: image.Name, Sources: image.Sources, Suite: image.Suite})
+			others = append(others, images.Extra{Name: image.Name, Sources: image.Sources})
 		}
 	}
 	return set.Including(others, s.Packages)

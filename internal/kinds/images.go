@@ -21,7 +21,7 @@ func OptionalImages() (all []images.Extra) {
 	}
 	for _, image := range Images(everything) {
 		if image.Sources != nil {
-			all = append(all, images.Extra{Name: image.Name, Sources: image.Sources, Suite: image.Suite})
+			all = append(all, images.Extra{Name: image.Name, Sources: image.Sources})
 		}
 	}
 	return all

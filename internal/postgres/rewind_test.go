@@ -101,7 +101,7 @@ func TestMigrationEndsWithItsClient(t *testing.T) {
 
 // startContainer returns a container of PostgreSQL's image, in which no server runs yet.
 func startContainer(t *testing.T) string {
-	extra := images.Extra{Name: postgreshost.Image, Sources: postgreshost.Sources(nil), Suite: images.Trixie}
+	extra := images.Extra{Name: postgreshost.Image, Sources: postgreshost.Sources(nil)}
 	image, err := images.Standalone(extra, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -13,12 +13,14 @@ import (
 	"maps"
 	"net/url"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
 
+	"devctl/images"
 	"devctl/internal/base/child"
 	"devctl/internal/base/version"
 	"devctl/internal/image/bundle"
@@ -135,7 +137,8 @@ func (c *contents) addImages(folder fs.FS) error {
 			return fmt.Errorf("list the packages of image %s: %w", image.RepoTags[0], err)
 		}
 		var packages []component
-		suite := suiteOf(image.RepoTags[0])
+		name, tag, _ := strings.Cut(image.RepoTags[0], ":")
+		suite := images.ReleaseOf(path.Base(name))
 		for _, found := range debianPackage.FindAllSubmatch(list, -1) {
 			p := component{Name: string(found[1]), Version: string(found[3])}
 			p.URL = fmt.Sprintf("pkg:deb/debian/%s@%s?arch=%s&distro=%s", p.Name, url.QueryEscape(p.Version), found[2], suite)
@@ -145,7 +148,6 @@ func (c *contents) addImages(folder fs.FS) error {
 		if err != nil {
 			return err
 		}
-		name, tag, _ := strings.Cut(image.RepoTags[0], ":")
 		c.link(component{Type: "container", Ref: image.RepoTags[0], Name: name, Version: tag, Hashes: sha256Of(config)}, packages)
 	}
 	return nil

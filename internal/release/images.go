@@ -3,7 +3,6 @@ package main
 import (
 	"archive/tar"
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,7 +21,6 @@ import (
 
 	"devctl/images"
 	"devctl/internal/base/arch"
-	"devctl/internal/base/lists"
 	"devctl/internal/image/docker"
 	"devctl/internal/image/layers"
 	"devctl/internal/kinds"
@@ -35,13 +33,6 @@ func allImages(bin fs.FS) (*images.Set, error) {
 		return nil, err
 	}
 	return set.Including(kinds.OptionalImages(), nil)
-}
-
-// suiteOf returns the Debian release of one of these images.
-func suiteOf(ref string) string {
-	name, _, _ := strings.Cut(path.Base(ref), ":")
-	image, _ := lists.Find(kinds.OptionalImages(), func(e images.Extra) bool { return e.Name == name })
-	return cmp.Or(image.Suite, images.Suite)
 }
 
 // saveImages writes the images of cloud machines to a new folder, as bundle.CopyShipped reads them. Docker builds

@@ -129,7 +129,7 @@ func builtImages(t *testing.T, more ...string) []string {
 		t.Fatal(err)
 	}
 	list := []string{"images", "--format={{.Repository}}:{{.Tag}}"}
-	for _, ref := range append(set.Refs(), set.Base.Ref, set.BaseOf(images.Trixie, nil).Ref, set.Node.Ref) {
+	for _, ref := range append(set.Refs(), set.Base.Ref, set.BaseOf(images.Bookworm, nil).Ref, set.Node.Ref) {
 		list = append(list, "--filter=reference="+ref)
 	}
 	for _, name := range more {

@@ -116,7 +116,7 @@ func debian13(t *testing.T) string {
 		t.Fatal(err)
 	}
 	defer cloud.Close()
-	base := set.BaseOf(images.Trixie, nil)
+	base := set.Base
 	if err := cloud.BuildImages(t.Context(), base, nil, func(line string) { note(t, "%s", line) }); err != nil {
 		t.Fatal(err)
 	}

@@ -104,7 +104,7 @@ func TestBackupExport(t *testing.T) {
 		prints("shared", "tar", "-xOf", out+"/volumes/pages.tar")
 
 		wanted := postgreshost.Kind.Spec.Images(api.Deployment{Services: []api.Service{{Postgres: "shop"}}})[0]
-		image, err := images.Standalone(images.Extra{Name: wanted.Name, Sources: wanted.Sources, Suite: wanted.Suite}, nil)
+		image, err := images.Standalone(images.Extra{Name: wanted.Name, Sources: wanted.Sources}, nil)
 		check(t, err)
 		const dump = `cp -a /export /tmp/shop && chown -R postgres: /tmp/shop &&
 			runuser -u postgres -- sh -c 'pg_ctl -D /tmp/shop start && pg_dump shop'`

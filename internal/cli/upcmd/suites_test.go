@@ -18,14 +18,14 @@ type twoSuites struct {
 }
 
 func (r twoSuites) Packages(ctx context.Context, suite, architecture string) (map[string]string, error) {
-	if suite == images.Trixie {
+	if suite == images.Bookworm {
 		return map[string]string{"openssl": r.openssl}, nil
 	}
 	return r.Releases.Packages(ctx, suite, architecture)
 }
 
-// TestOutdatedOnDebian13 adds an image to a cloud stack whose versions are already written down.
-func TestOutdatedOnDebian13(t *testing.T) {
+// TestOutdatedOnDebian12 adds an image to a cloud stack whose versions are already written down.
+func TestOutdatedOnDebian12(t *testing.T) {
 	t.Parallel()
 	w, store := withPackages(t)
 	w.Write("stacks/Pulumi.aws.yaml", clitest.ExampleSpecs[stacks.ProviderAWS])
@@ -33,20 +33,20 @@ func TestOutdatedOnDebian13(t *testing.T) {
 	before := w.Spec("aws").Packages.String()
 
 	set, _ := w.Session.Images()
-	db := images.Image{Name: "db", Ref: "localhost/devctl/db:0123456789ab", Suite: images.Trixie}
+	db := images.Image{Name: "db", Ref: "localhost/devctl/db:0123456789ab", Suite: images.Bookworm}
 	set.Services = append(set.Services, db)
 	store.Ids[db.Ref], store.Packages[db.Ref] = "sha256:db", "Package: openssl\nVersion: 3.5.1-1\n"
 	usual := w.Session.Newest
 	w.Session.Newest = twoSuites{usual, "3.5.1-1"}
 	w.Run("-s", "aws", "outdated").Want(t, 1, `the versions in the db image of stack "aws" are not known`)
 	w.Run("-s", "aws", "outdated", "--update").Want(t, 0)
-	if after := w.Spec("aws").Packages.String(); after != before+"trixie:all openssl 3.5.1-1\n" {
+	if after := w.Spec("aws").Packages.String(); after != strings.Replace(before, "trixie:", "all openssl 3.5.1-1\ntrixie:", 1) {
 		t.Errorf("the file was\n%s\nand is\n%s", before, after)
 	}
 
 	w.Session.Newest = twoSuites{usual, "3.5.2-1"}
 	r := w.Run("-s", "aws", "outdated").Want(t, 0)
-	if got, want := strings.Join(strings.Fields(r.Out), " "), "IMAGE PACKAGE VERSION NEWEST trixie:all openssl 3.5.1-1 3.5.2-1"; got != want {
+	if got, want := strings.Join(strings.Fields(r.Out), " "), "IMAGE PACKAGE VERSION NEWEST all openssl 3.5.1-1 3.5.2-1"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

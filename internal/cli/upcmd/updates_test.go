@@ -50,7 +50,7 @@ func withPackages(t *testing.T) (*clitest.World, *clitest.FakeImages) {
 func TestOutdated(t *testing.T) {
 	t.Parallel()
 	w, store := withPackages(t)
-	const table = "IMAGE  PACKAGE  VERSION   NEWEST\nall    openssl  3.0.17-1  3.0.18-1\nredis  redis    1.0-1     1.1-1\n"
+	const table = "IMAGE         PACKAGE  VERSION   NEWEST\ntrixie:all    openssl  3.0.17-1  3.0.18-1\ntrixie:redis  redis    1.0-1     1.1-1\n"
 	r := w.Run("outdated").Want(t, 0, "devctl outdated --update uses them from the next up on.")
 	if d := cmp.Diff(table, r.Out); d != "" {
 		t.Error(d)
@@ -67,8 +67,8 @@ func TestOutdated(t *testing.T) {
 		t.Errorf("%v, the JSON is %s", err, r.Out)
 	}
 	want := images.Packages{
-		{Image: images.Common, Name: "openssl", Old: "3.0.17-1", New: "3.0.18-1"}, {Image: "haproxy", Name: "haproxy", New: "1.0-1"},
-		{Image: "keepalived", Name: "keepalived", New: "1.0-1"}, {Image: "node", Name: "node", New: "1.0-1"}, {Image: "redis", Name: "redis", Old: "1.0-1", New: "1.1-1"},
+		{Image: "trixie:all", Name: "openssl", Old: "3.0.17-1", New: "3.0.18-1"}, {Image: "trixie:haproxy", Name: "haproxy", New: "1.0-1"},
+		{Image: "trixie:keepalived", Name: "keepalived", New: "1.0-1"}, {Image: "trixie:node", Name: "node", New: "1.0-1"}, {Image: "trixie:redis", Name: "redis", Old: "1.0-1", New: "1.1-1"},
 	}
 	if d := cmp.Diff(want, w.Spec("local").Packages); d != "" {
 		t.Errorf("written (-want +got):\n%s", d)

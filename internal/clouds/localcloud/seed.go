@@ -172,7 +172,7 @@ func (c *Cloud) seedServices(ctx context.Context, stack string, set *images.Set,
 // shareBase reports whether one of the images starts with the same layer as one of devctl's bases.
 func (c *Cloud) shareBase(ctx context.Context, refs []string, set *images.Set) bool {
 	var bases []string
-	for _, base := range append(docker.OwnBases(set.Services), set.Base, set.BaseOf(images.Trixie, nil)) {
+	for _, base := range append(docker.OwnBases(set.Services), set.Base) {
 		digests, _ := c.ImageLayers(ctx, base.Ref) // sending the images reports a broken engine
 		bases = append(bases, digests...)
 	}

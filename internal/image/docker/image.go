@@ -129,7 +129,7 @@ func (e *Engine) bootstrapBase(ctx context.Context, base images.Image) (err erro
 		}
 	}
 	options := []string{"--quiet", "--variant=minbase", "--format=tar", "--include=ca-certificates", `--aptopt=Acquire::Languages "none"`}
-	if base.Release() == images.Suite { // otherwise a package with all of Perl merges /usr; later releases need neither
+	if base.Release() == images.Bookworm { // otherwise a package with all of Perl merges /usr; later releases need neither
 		options = append(options, "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr")
 	}
 	if e.Architecture != "" {

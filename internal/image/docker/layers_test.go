@@ -230,7 +230,7 @@ func wantContent(t *testing.T, e *Engine, archive *layers.Archive, added []strin
 func dockerdImage(t *testing.T, e *Engine) string {
 	set, err := images.Load(nil, nil)
 	check(t, err)
-	base := set.BaseOf(images.Trixie, nil)
+	base := set.Base
 	check(t, e.BuildImages(t.Context(), base, nil, func(string) {}))
 
 	const ref = "localhost/devctl-test/dockerd:13"

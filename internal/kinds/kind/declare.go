@@ -52,7 +52,6 @@ type Image struct {
 	Role api.Role
 	// Sources has a folder of this name with a Containerfile. It is nil for the images that package images builds for all stacks.
 	Sources fs.FS
-	Suite   string // images.Trixie builds the Sources on Debian 13; "" means Debian 12
 }
 
 // Port is a range of ports on the nodes of a role. Firewalls block all others.

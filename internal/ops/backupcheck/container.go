@@ -17,7 +17,7 @@ import (
 // imageOf returns the image that a kind runs when its setting is on.
 func imageOf(k kind.Kind, setting string) images.Extra {
 	image := k.Spec.Images(api.Deployment{Settings: map[string]json.RawMessage{setting: []byte("true")}})[0]
-	return images.Extra{Name: image.Name, Sources: image.Sources, Suite: image.Suite}
+	return images.Extra{Name: image.Name, Sources: image.Sources}
 }
 
 // container is a scratch container with an engine.

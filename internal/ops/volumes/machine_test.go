@@ -37,7 +37,7 @@ func buildMachine(t *testing.T, suite string) (image string) {
 
 func bootMachine(t *testing.T, suite string) machine {
 	t.Helper()
-	if suite == images.Suite {
+	if suite == images.Bookworm {
 		size.Repeat(t, "the same test runs with the podman of clouds")
 	}
 	image := buildMachine(t, suite)

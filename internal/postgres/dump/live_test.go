@@ -20,7 +20,7 @@ import (
 // startServer returns a container with some extensions. Like those of devctl 0.2, its templates lack the locales.
 func startServer(t *testing.T, extensions ...string) (container string) {
 	sources := postgreshost.Sources(extensions)
-	image, err := images.Standalone(images.Extra{Name: postgreshost.Image, Sources: sources, Suite: images.Trixie}, nil)
+	image, err := images.Standalone(images.Extra{Name: postgreshost.Image, Sources: sources}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

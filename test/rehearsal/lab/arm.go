@@ -45,7 +45,7 @@ func (a ARM) log(line string) { a.t.Log(line) }
 
 // Debian returns the name of an image of Debian 13.
 func (a ARM) Debian() string {
-	name, err := a.docker.NameInDocker(a.t.Context(), a.set.BaseOf(images.Trixie, nil).Ref)
+	name, err := a.docker.NameInDocker(a.t.Context(), a.set.Base.Ref)
 	if err != nil {
 		a.t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"devctl/images"
 	"devctl/internal/engine/fakeprovider"
 	"devctl/test/clouds/account"
 	"devctl/test/clouds/example"
@@ -62,7 +63,7 @@ func newLab(t *testing.T, provider string) *Lab {
 	zone := func(name string) string { return account.Address(world, name) }
 	l := &Lab{
 		T: t, Whole: t, Net: network.New(t, zone), Store: store.New(), World: world,
-		Dir: t.TempDir(), BaseImage: imageSet(t).Base.Ref,
+		Dir: t.TempDir(), BaseImage: imageSet(t).BaseOf(images.Bookworm, nil).Ref,
 	}
 	home := t.TempDir()
 	l.Home = home

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/images"
 	"devctl/internal/kinds/kind"
 )
 
@@ -61,7 +60,7 @@ func wantedImages(d api.Deployment) []kind.Image {
 	if !on(d) {
 		return nil
 	}
-	return []kind.Image{{Name: image, Role: api.RoleWorker, Sources: sources, Suite: images.Trixie}}
+	return []kind.Image{{Name: image, Role: api.RoleWorker, Sources: sources}}
 }
 
 func ports(d api.Deployment) []kind.Port {

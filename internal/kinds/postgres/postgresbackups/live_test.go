@@ -85,7 +85,7 @@ func must[T any](value T, err error) T {
 
 func buildImage(t *testing.T) string {
 	wanted := postgreshost.Kind.Spec.Images(api.Deployment{Services: []api.Service{{Postgres: "wiki"}}})[0]
-	set := must(must(localcloudtest.Set()).Including([]images.Extra{{Name: wanted.Name, Sources: wanted.Sources, Suite: wanted.Suite}}, nil))
+	set := must(must(localcloudtest.Set()).Including([]images.Extra{{Name: wanted.Name, Sources: wanted.Sources}}, nil))
 	own := slices.DeleteFunc(set.Services, func(i images.Image) bool { return i.Name != wanted.Name })
 	cloud := must(localcloud.Connect())
 	defer cloud.Close()

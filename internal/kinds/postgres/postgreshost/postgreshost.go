@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/images"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
 )
@@ -49,7 +48,7 @@ func wantedImages(d api.Deployment) []kind.Image {
 	if !Wanted(d) {
 		return nil
 	}
-	return []kind.Image{{Name: Image, Role: api.RoleData, Sources: Sources(extensions(d)), Suite: images.Trixie}}
+	return []kind.Image{{Name: Image, Role: api.RoleData, Sources: Sources(extensions(d))}}
 }
 
 func ports(d api.Deployment) []kind.Port {

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/images"
 	"devctl/internal/kinds/kind"
 )
 
@@ -51,7 +50,7 @@ func wantedImages(d api.Deployment) []kind.Image {
 	if !named(d) && !kind.Value[bool](d, Setting) && !On(d) {
 		return nil
 	}
-	return []kind.Image{{Name: image, Role: api.RoleData, Sources: sources, Suite: images.Trixie}}
+	return []kind.Image{{Name: image, Role: api.RoleData, Sources: sources}}
 }
 
 // obstacles returns what needs Valkey, if the nodes would not have it.

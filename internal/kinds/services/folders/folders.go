@@ -8,7 +8,6 @@ import (
 	"embed"
 
 	"devctl/api"
-	"devctl/images"
 	"devctl/internal/kinds/kind"
 )
 
@@ -44,7 +43,7 @@ func wantedImages(d api.Deployment) (out []kind.Image) {
 		return nil
 	}
 	for _, role := range []api.Role{api.RoleWorker, api.RoleData} {
-		out = append(out, kind.Image{Name: image, Role: role, Sources: sources, Suite: images.Trixie})
+		out = append(out, kind.Image{Name: image, Role: role, Sources: sources})
 	}
 	return out
 }

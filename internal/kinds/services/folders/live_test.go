@@ -33,7 +33,7 @@ func syncthingOfImage(t *testing.T) string {
 	t.Helper()
 	set, err := images.Load(fstest.MapFS{"etcd": {}, "etcdctl": {}, images.DaemonBinary: {}}, nil)
 	must(t, err)
-	set, err = set.Including([]images.Extra{{Name: image, Sources: sources, Suite: images.Trixie}}, nil)
+	set, err = set.Including([]images.Extra{{Name: image, Sources: sources}}, nil)
 	must(t, err)
 	built := set.Services[slices.IndexFunc(set.Services, func(i images.Image) bool { return i.Name == image })]
 	docker, err := localcloud.Connect()

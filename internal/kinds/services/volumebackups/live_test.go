@@ -68,7 +68,7 @@ exec docker "$@"
 `
 
 func buildImage(t *testing.T) string {
-	wanted := images.Extra{Name: image, Sources: sources, Suite: images.Trixie}
+	wanted := images.Extra{Name: image, Sources: sources}
 	set := must(must(localcloudtest.Set()).Including([]images.Extra{wanted}, nil))
 	own := slices.DeleteFunc(set.Services, func(i images.Image) bool { return i.Name != image })
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"devctl/api"
-	"devctl/images"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
@@ -41,8 +40,8 @@ var Kind = kind.Kind{
 				return nil
 			}
 			return []kind.Image{ // the restic of Debian 12 cannot restore sparse files
-				{Name: image, Role: api.RoleWorker, Sources: sources, Suite: images.Trixie},
-				{Name: image, Role: api.RoleData, Sources: sources, Suite: images.Trixie},
+				{Name: image, Role: api.RoleWorker, Sources: sources},
+				{Name: image, Role: api.RoleData, Sources: sources},
 			}
 		},
 		Ports: ports,
