@@ -154,7 +154,7 @@ func rename(file *os.File, image string) error {
 	}
 	archive.Images[0].Names = []string{image}
 	return layers.Join(io.NewOffsetWriter(file, 0), archive.Images[:1], nil, func(digest string) (*io.SectionReader, error) {
-		return archive.Layer(digest), nil
+		return archive.Layer(digest), checkLayer(archive.Layer(digest))
 	})
 }
 
@@ -273,7 +273,8 @@ func (l Loader) join(ctx context.Context, index layers.Index, stored map[string]
 			return nil, err
 		}
 		size, err := layer.Seek(0, io.SeekEnd)
-		return io.NewSectionReader(layer, 0, size), err
+		content := io.NewSectionReader(layer, 0, size)
+		return content, cmp.Or(err, checkLayer(content))
 	})
 	if err = errors.Join(err, out.Close()); err != nil {
 		return fmt.Errorf("fetch %s: %w", path.Base(url), err)
