@@ -326,4 +326,10 @@ func TestBackupOfUnknownDump(t *testing.T) {
 	if file, err := os.ReadFile(filepath.Join(folder, "redis", "cache.rdb")); string(file) != w.Cluster.Shards[0] {
 		t.Errorf("the export has %q: %v", file, err)
 	}
+
+	if err := os.WriteFile(w.Spec("local").SecretsFile(), []byte("<<<<<<< a conflict"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	partial := w.Run("backup", "export", "--to", folder+"-2").Want(t, 1)
+	clitest.WantWords(t, partial.Out, "secret variables failed read them from the project")
 }

@@ -101,9 +101,9 @@ func exportBackup(ctx context.Context, sess *session.Session, b backupcheck.Back
 	return report, err
 }
 
-// projectVariables returns the secret variables of the backup's stack as a .env file. It returns nil if there are none,
+// projectVariables reads the secret variables of the backup's stack as a .env file. It is nil if there are none,
 // or if the backups are not those of a stack in this project.
-func projectVariables(sess *session.Session, from string) []byte {
+func projectVariables(sess *session.Session, from string) func() ([]byte, error) {
 	owner := *sess
 	owner.Global.Stack = cmp.Or(from, sess.Global.Stack)
 	spec, err := owner.Spec()
@@ -112,13 +112,10 @@ func projectVariables(sess *session.Session, from string) []byte {
 	}
 
 	values, err := spec.SecretVariables()
-	if err != nil { // the key of the backups is enough for all other parts
-		sess.Warnf("the export lacks the variables in %s: %v", spec.SecretsFile(), err)
-	}
-	if len(values) == 0 {
+	if err == nil && len(values) == 0 {
 		return nil
 	}
-	return []byte(secrets.FormatVariables(values))
+	return func() ([]byte, error) { return []byte(secrets.FormatVariables(values)), err }
 }
 
 // openOptions are those of the commands that open a backup without its stack.

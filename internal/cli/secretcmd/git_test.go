@@ -61,6 +61,10 @@ func TestAccessFileInACloneOfTheProject(t *testing.T) {
 		t.Errorf("git shows %q", got)
 	}
 
+	program.Must(t, "git", "-C", w.Dir, "add", "--force", "local-bob.json")
+	w.Run("status").Want(t, 1, "local-bob.json is secret, and your next commit could contain it", "git tracks it")
+	program.Must(t, "git", "-C", w.Dir, "rm", "--cached", "local-bob.json")
+
 	w.Environ["DEVCTL_PASSPHRASE"] = "of the team" // an admin, who keeps using the state
 	run(w, clitest.SecretValue, "set", "redis-app").Want(t, 0)
 	if got := w.Run("secrets", "get", "redis-app").Want(t, 0).Out; got != clitest.SecretValue+"\n" {

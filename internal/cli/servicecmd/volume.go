@@ -269,12 +269,13 @@ func runVolumeDelete(ctx context.Context, sess *session.Session, name string, no
 			return err
 		}
 
-		sess.Say("Deleted volume %s.", v.Name)
+		if v.Lost || known.Responds(v.Node) {
+			sess.Say("Deleted volume %s.", v.Name)
+		} else {
+			sess.Say("Removed volume %s from the stack. %s does not respond, so its disk still has the files.", v.Name, v.Node)
+		}
 		if drop.Backup != "" {
 			sess.Say("%s brings it back.", sess.Command(backups.RestoreCommand(drop.Backup, backup.VolumePart.Named(v.Name))))
-		}
-		if !v.Lost && !known.Responds(v.Node) {
-			sess.Warnf("%s does not respond, so its disk still has the files.", v.Node)
 		}
 		return nil
 	})

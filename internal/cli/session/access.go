@@ -60,7 +60,10 @@ func (s *Session) accessibleSiblings(cmd *cobra.Command) string {
 // bindStack finds the command's stack, and the access file for it. A file in the checkout only takes the place of a
 // state that this machine lacks: an admin's checkout also has the files that were granted to others.
 func (s *Session) bindStack(cmd *cobra.Command) error {
-	s.ignoreAccessFiles()
+	if err := s.ignoreAccessFiles(); err != nil {
+		return err
+	}
+
 	if s.Global.Access != "" {
 		return s.bindAccess(cmd)
 	}

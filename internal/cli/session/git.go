@@ -43,7 +43,8 @@ func (s *Session) KeepOutOfGit(path string, write func() error) error {
 	}
 
 	if _, lost := s.recordExport(path, true); lost != nil { // another command may have dropped it while it did not exist
-		s.Warnf("%s is secret, and your next build may contain it: %v. Move it out of the project.", path, lost)
+		lost = fmt.Errorf("%s is written, but your next build could contain it: %w", path, lost)
+		return errors.Join(err, ops.WithNext(lost, "move it out of the project"))
 	}
 	return err
 }
@@ -56,19 +57,22 @@ func isUnchanged(path string, before fs.FileInfo) bool {
 
 // ignoreAccessFiles keeps the command's access file, and those in the repository's folder, out of commits. Builds
 // recognize them by their content.
-func (s *Session) ignoreAccessFiles() {
+func (s *Session) ignoreAccessFiles() error {
 	paths := s.accessPaths()
 	if s.Global.Access != "" {
 		paths = lists.Union(paths, []string{filepath.Clean(s.Global.Access)})
 	}
+
 	for _, path := range paths {
 		if _, err := os.Stat(path); err != nil { // bindAccess reports it
 			continue
 		}
 		if _, err := gitignore.Add(s.Hard, path); err != nil {
-			s.Warnf("%s is secret, and your next commit may contain it: %v. Move it out of the repository.", path, err)
+			err = fmt.Errorf("the access file %s is secret, and your next commit could contain it: %w", path, err)
+			return ops.WithNext(err, "move it out of the repository; if it was pushed, an admin revokes it with `devctl access revoke`")
 		}
 	}
+	return nil
 }
 
 func (s *Session) exportsFile() (string, error) {

@@ -26,9 +26,9 @@ type Backup struct {
 	Files      backup.Reader
 	Keys       backup.Keys
 	Scratch    process.Scratch
-	Packages   images.Packages // of the stack, so that its images are used
-	Extensions []string        // of its PostgreSQL
-	Variables  []byte          // the project's secret variables as a .env file, for an export
+	Packages   images.Packages        // of the stack, so that its images are used
+	Extensions []string               // of its PostgreSQL
+	Variables  func() ([]byte, error) // the project's secret variables as a .env file, for an export; it may be nil
 	Show       ops.Progress
 }
 

@@ -29,16 +29,20 @@ func (b Backup) secretParts() (out []part) {
 	}
 
 	if b.Variables != nil {
-		write := func(w io.Writer) error {
-			_, err := w.Write(b.Variables)
-			return err
-		}
-		out = append(out, part{
-			name: "secret variables", path: "variables.env",
-			export: func(_ context.Context, to target) error { return to.writeFile(write) },
-		})
+		out = append(out, part{name: "secret variables", path: "variables.env", export: b.exportVariables})
 	}
 	return out
+}
+
+func (b Backup) exportVariables(_ context.Context, to target) error {
+	text, err := b.Variables()
+	if err != nil {
+		return fmt.Errorf("read them from the project: %w", err)
+	}
+	return to.writeFile(func(w io.Writer) error {
+		_, err := w.Write(text)
+		return err
+	})
 }
 
 // servicesPart is the JSON of backup.ServiceSecrets.

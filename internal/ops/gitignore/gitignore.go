@@ -6,12 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
 	"devctl/internal/base/atomicfile"
-	"devctl/internal/base/child"
+	"devctl/internal/base/gitrepo"
 )
 
 // Has reports whether git ignores a file.
@@ -75,8 +74,5 @@ func appendText(file, text string) error {
 
 // git runs git in the folder of a file.
 func git(ctx context.Context, file string, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor="}, args...)...)
-	cmd.Dir = filepath.Dir(file)
-	out, err := child.OutputOf(cmd)
-	return strings.TrimSuffix(out, "\n"), err
+	return gitrepo.Run(ctx, filepath.Dir(file), args...)
 }
