@@ -17,6 +17,7 @@ import (
 	"devctl/api"
 	"devctl/test/poll"
 	"devctl/test/program"
+	"devctl/units"
 )
 
 const (
@@ -45,6 +46,7 @@ func TestMonitoring(t *testing.T) {
 	s.must(t, "--access", access, "metrics", "config", filepath.Join(s.dir, "scrape"))
 
 	s.step(t, "commands show the metrics and the monitoring", monitoringIsShown)
+	s.step(t, "both programs keep their own file systems", spaceIsReserved)
 	s.step(t, "the stack's Prometheus and a team's own have everything", everythingIsScraped)
 	inbox.steps(t, s)
 	s.step(t, "Prometheus notices that there is no quorum", quorumIsMissed)
@@ -132,6 +134,21 @@ func monitoringIsShown(t *testing.T, s *stack) {
 		}
 	}
 	s.unchanged(t)
+}
+
+// spaceIsReserved restarts the agent first, because its mount namespace must not keep the file systems.
+func spaceIsReserved(t *testing.T, s *stack) {
+	worker := node(t, s.complete(t), "worker-2").ID
+	docker(t, "exec", worker, "systemctl", "restart", units.AgentName)
+
+	for _, unit := range []string{api.PrometheusUnit, api.AlertmanagerUnit} {
+		kept := units.Data(unit) + "/kept"
+		docker(t, "exec", worker, "touch", kept)
+		docker(t, "exec", worker, "systemctl", "restart", unit)
+		docker(t, "exec", worker, "mountpoint", units.Data(unit))
+		docker(t, "exec", worker, "rm", kept)
+	}
+	s.awaitMonitoring(t)
 }
 
 func everythingIsScraped(t *testing.T, s *stack) {

@@ -325,7 +325,7 @@ func unwell(st api.Status, nodes int) error {
 	var lacks []error
 	lack := func(format string, args ...any) { lacks = append(lacks, fmt.Errorf(format, args...)) }
 	// The warning about moves lasts for ten minutes, and soaks force them all the time.
-	stopped := st.Conditions.With(api.CodeServiceStopped).Sentences()
+	stopped := st.Conditions.With(api.CodeServiceStopped).Grouped().Sentences()
 	unexpected := func(problem string) bool {
 		if slices.Contains(stopped, problem) {
 			return false

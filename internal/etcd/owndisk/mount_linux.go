@@ -32,7 +32,7 @@ func Mount(ctx context.Context, dir string, size int64, log *slog.Logger) error 
 	}
 	control, err := openControl()
 	if err != nil && !has(dir, imageFile) {
-		log.Warn("this machine has no loop devices, so a full disk can stop etcd", "error", err)
+		log.Warn("this machine has no loop devices, so a folder gets no reserved space", "folder", dir, "error", err)
 		return nil
 	}
 	if err != nil {
@@ -118,7 +118,7 @@ func format(ctx context.Context, image *os.File, seed string, size int64) error 
 	if err := errors.Join(image.Truncate(0), image.Truncate(size)); err != nil {
 		return err
 	}
-	err := child.Run(ctx, "mkfs.ext4", "-q", "-F", "-b", "4096", "-m", "0", "-N", "4096",
+	err := child.Run(ctx, "mkfs.ext4", "-q", "-F", "-b", "4096", "-m", "0", "-N", fmt.Sprint(max(4096, size>>16)),
 		"-E", "lazy_itable_init=0", "-d", seed, image.Name())
 	if err != nil {
 		return fmt.Errorf("format the disk: %w", err)

@@ -1,5 +1,5 @@
-// Package owndisk gives etcd its own file system on a disk that services can fill. The file system is in a file whose
-// blocks are all allocated. That file is in etcd's data directory, where the mount hides it.
+// Package owndisk gives etcd and the monitoring their own file systems on a disk that services can fill. Each is in a
+// file whose blocks are all allocated. That file is in the program's data directory, where the mount hides it.
 package owndisk
 
 // Marker is a file that the data directory only has while the file system is mounted.

@@ -46,7 +46,9 @@ type finding struct {
 
 func notes(s kind.State) (out api.Conditions) {
 	for _, f := range overdue(s) {
-		out = append(out, api.CodeUpdatesOverdue.Of(f.name, "%s", f.note).WithNext("%s", f.next))
+		c := api.CodeUpdatesOverdue.Of(f.name, "%s", f.note).WithNext("%s", f.next)
+		c.Part = f.reason
+		out = append(out, c)
 	}
 	for _, n := range s.Nodes {
 		if failed := n.System.FailedSources; failed != "" { // no alarm: a mirror may be away for a day

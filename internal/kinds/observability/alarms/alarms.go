@@ -71,11 +71,16 @@ func obstacles(d api.Target, _ []api.Assignment) (out []string) {
 	return out
 }
 
+const addReceiver = "add a receiver to " + Setting + ", see `devctl docs alarms`"
+
 func status(v kind.View) (st kind.Status) {
 	d := v.Deployment
 	if !enabled(&d) {
 		for _, task := range tasksOf(d) {
 			st.Add(api.CodeSettingUnused.Of(task.Name, "no alarm runs %s, because the spec lacks %s", task.Name, Setting))
+		}
+		if d.Facts().Remote {
+			st.Rows = []api.KindStatus{{Name: "alarms", Text: "off, so no problem reaches you; " + addReceiver}}
 		}
 		return st
 	}
@@ -98,7 +103,7 @@ func (r Record) summary(d api.Deployment) string {
 		text = "unknown, no Alertmanager responds"
 	}
 	if len(receivers(d)) == 0 {
-		text += "; " + Setting + " has no receiver"
+		text += "; none would reach you; " + addReceiver
 	}
 	for _, service := range slices.Sorted(maps.Keys(r.Grown)) {
 		text += fmt.Sprintf("; %s has grown to %d instances", service, r.Grown[service])

@@ -1,8 +1,10 @@
 package alarms
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -19,6 +21,7 @@ import (
 // quiet has the reason for each code that raises no alarm. Work in progress needs none: it gets another code if it fails or hangs.
 var quiet = map[api.Code]string{
 	api.CodeNothingDeployed:    "Prometheus does not run yet",
+	api.CodeNoQuorum:           "no controller can report it, so QuorumLost has a query",
 	api.CodeRolledBack:         "the command that has deployed fails, and the services run as before",
 	api.CodeNodeDrained:        "a user has asked for it",
 	api.CodeDropping:           "a user has asked for it, and the clients return if the backup fails",
@@ -33,55 +36,117 @@ var quiet = map[api.Code]string{
 	api.CodeRedisFailovers:     "the failovers have ended, and NoPrimary fires for one that does not",
 }
 
-// seriesOf returns the series of devctl_condition_info for a status.
-func seriesOf(t *testing.T, d api.Target, st api.Status) (out []string) {
+// exported returns the series of a survey whose names have a prefix, with their values.
+func exported(t *testing.T, v survey, prefix string) map[string]string {
 	t.Helper()
 	var set metric.Set
-	addConditions(d, st, set.Subject())
+	v.addTo(set.Subject())
 
 	var text strings.Builder
 	if err := set.Write(&text); err != nil {
 		t.Fatal(err)
 	}
+	out := map[string]string{}
 	for line := range strings.Lines(text.String()) {
-		if strings.HasPrefix(line, "devctl_condition_info") {
-			out = append(out, strings.TrimSuffix(line, " 1\n"))
+		if at := strings.LastIndex(line, " "); strings.HasPrefix(line, prefix) {
+			out[line[:at]] = strings.TrimSpace(line[at:])
 		}
 	}
 	return out
 }
 
-// oneAlarm is a case for promtool: a condition lasts for 16 minutes, and raises exactly one alarm, which then resolves.
+// seriesOf returns the series of devctl_condition_info for a status.
+func seriesOf(t *testing.T, d api.Target, st api.Status) []string {
+	t.Helper()
+	return slices.Sorted(maps.Keys(exported(t, survey{target: d, status: st}, "devctl_condition_info")))
+}
+
+// ruleCases starts a file for promtool.
+const ruleCases = "rule_files: [rules.yml]\nevaluation_interval: 4m\ntests:\n"
+
+// ruleCase returns a case in which each survey lasts for 20 minutes. At the end of each, these alarms must fire, given
+// as the labels of a sample.
+func ruleCase(t *testing.T, name string, surveys []survey, want [][]string) string {
+	t.Helper()
+	text := fmt.Sprintf("  - name: %s\n    interval: 4m\n    input_series:\n%s1x99}\n", name, scraped)
+	text += "      - {series: devctl_planned_work, values: 0x99}\n      - {series: devctl_etcd_quorum, values: 1x99}\n"
+
+	all := lists.Map(surveys, func(v survey) map[string]string { return exported(t, v, "devctl_condition_") })
+	var names []string
+	for _, one := range all {
+		names = lists.Union(names, slices.Collect(maps.Keys(one)))
+	}
+	for _, series := range names {
+		values := lists.Map(all, func(one map[string]string) string { return strings.Repeat(cmp.Or(one[series], "stale")+" ", 5) })
+		text += fmt.Sprintf("      - {series: %q, values: %s}\n", series, strings.Join(values, ""))
+	}
+
+	const firing = `count without (alertstate, severity, stack) (ALERTS{alertstate="firing", alertname!="Ping"})`
+	text += "    promql_expr_test:\n"
+	for i, alarms := range want {
+		samples := lists.Map(alarms, func(labels string) string { return fmt.Sprintf("{labels: '{%s}', value: 1}", labels) })
+		text += fmt.Sprintf("      - {expr: '%s', eval_time: %dm, exp_samples: [%s]}\n", firing, 20*i+16, strings.Join(samples, ", "))
+	}
+	return text
+}
+
+func runCases(t *testing.T, cases string) {
+	t.Helper()
+	dir := t.TempDir()
+	write(t, dir, "rules.yml", Rules(monitored().Deployment))
+	program.Must(t, "promtool", "test", "rules", write(t, dir, "cases.yml", ruleCases+cases))
+}
+
+// oneAlarm is a case for promtool: a condition lasts for 16 minutes, and raises exactly its alarm, which then resolves.
 const oneAlarm = `  - name: %s
     interval: 4m
     input_series:
+` + scraped + `1x7}
       - {series: devctl_planned_work, values: 0x7}
+      - {series: devctl_etcd_quorum, values: 1x7}
       - {series: %q, values: 1x4 stale}
     promql_expr_test:
-      - {expr: 'count(ALERTS{alertstate="firing", alertname!="QuorumLost"})', eval_time: 16m, exp_samples: [{labels: '{}', value: 1}]}
-      - {expr: 'ALERTS{alertname!="QuorumLost"}', eval_time: 24m}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing", alertname!="Ping"})'
+        eval_time: 16m
+        exp_samples: [{labels: '{alertname="%s"}', value: 1}]
+      - {expr: 'ALERTS{alertname!="Ping"}', eval_time: 24m}
 `
 
 func TestEachCodeRaisesAnAlarmOrHasAReason(t *testing.T) {
 	t.Parallel()
-	cases := "rule_files: [rules.yml]\nevaluation_interval: 4m\ntests:\n"
+	var cases string
 	for _, code := range api.Codes() {
-		c := code.Of("shop", "something is wrong")
-		if quiet[code] != "" || c.Severity == api.SeverityProgress || isCovered(code) { // TestRules has the rules that cover one
-			continue
+		for _, cause := range code.Alarm().HiddenBy {
+			if cause.Alarm().Rule.Name == "" || slices.Contains(cause.Alarm().HiddenBy, code) {
+				t.Errorf("%s hides %s, and may raise no alarm itself", cause, code)
+			}
 		}
 
+		c := code.Of("shop", "something is wrong")
+		if quiet[code] != "" || c.Severity == api.SeverityProgress {
+			continue
+		}
 		series := seriesOf(t, monitored(), api.Status{Conditions: api.Conditions{c}})
 		if len(series) != 1 {
-			t.Errorf("%s reaches no receiver: let a rule cover it, or give the reason in quiet", code)
+			t.Errorf("%s reaches no receiver: add it to api/codealarms.go, or give the reason in quiet", code)
 			continue
 		}
-		cases += fmt.Sprintf(oneAlarm, code, series[0])
+		cases += fmt.Sprintf(oneAlarm, code, series[0], code.Alarm().Rule.Name)
 	}
+	runCases(t, cases)
+}
 
-	dir := t.TempDir()
-	write(t, dir, "rules.yml", Rules(monitored().Deployment))
-	program.Must(t, "promtool", "test", "rules", write(t, dir, "cases.yml", cases))
+func TestManualHasEachAlarm(t *testing.T) {
+	t.Parallel()
+	manual, err := os.ReadFile("../../../../docs/reference/metrics.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range builtIn() {
+		if !strings.Contains(string(manual), "`"+r.Name+"`") {
+			t.Errorf("the manual lacks %s", r.Name)
+		}
+	}
 }
 
 func TestConditionsNameTheirApps(t *testing.T) {
@@ -108,6 +173,7 @@ func TestConditionsNameTheirApps(t *testing.T) {
 		{api.CodeInstanceFailing.Of(cache.Service(), "fails"), `kind="redis",name="cache"`},
 		{api.CodeBackupIncomplete.Of("", "a part is missing"), `message="app shop: a part is missing`},
 		{api.CodeServiceDown.Of("own", "%s", strings.Repeat("long\n", 500)).WithNext("look"), `long; look"`},
+		{api.CodeServiceDown.Of("own", "down").WithNext("look; or rm %s", strings.Repeat("/x", maxNext)), `down; look"`},
 		{api.CodeInstanceFailing.Of(visitors.Service(), "fails"), ""},
 		{api.CodeRedisFull.Of("guest", "full"), ""},
 		{api.CodeInstanceChanging.Of("shop-web", "starts"), ""},
@@ -118,12 +184,6 @@ func TestConditionsNameTheirApps(t *testing.T) {
 		if c.want == "" && len(got) > 0 || c.want != "" && (len(got) != 1 || !strings.Contains(got[0], c.want)) {
 			t.Errorf("%s of %s: got %q, want %q", c.condition.Code, c.condition.Subject, got, c.want)
 		}
-	}
-
-	st.Backups.Gap.Parts[0].Away = true
-	st.Conditions = api.Conditions{api.CodeBackupIncomplete.Of("", "a node is away")}
-	if got := seriesOf(t, d, st); len(got) > 0 {
-		t.Errorf("a backup during a roll raises %q", got)
 	}
 }
 

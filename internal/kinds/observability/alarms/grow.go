@@ -14,6 +14,10 @@ func serviceGrowths(d api.Deployment) []ServiceGrowth {
 	return kind.Value[[]ServiceGrowth](d, SettingGrowServices)
 }
 
+func redisGrowths(d api.Deployment) []RedisGrowth {
+	return kind.Value[[]RedisGrowth](d, SettingGrowRedis)
+}
+
 func canGrow(s api.Service) bool { return containers.Scalable(s) && s.Autoscale == nil }
 
 // Instances returns how many instances a service has, if alarms have let it grow to a number. The deployment's limits still apply.
@@ -105,7 +109,7 @@ func (r *Record) growServices(o *outcome, d api.Deployment, now time.Time) {
 
 // growServers needs a deployment with its Servers.
 func (r *Record) growServers(o *outcome, d api.Target, now time.Time) {
-	for _, g := range kind.Value[[]RedisGrowth](d.Deployment, SettingGrowRedis) {
+	for _, g := range redisGrowths(d.Deployment) {
 		t := target{"server", g.Server}
 		switch at := slices.IndexFunc(d.Servers, func(s api.RedisServer) bool { return s.Name == g.Server && !s.Deleted }); {
 		case !r.due(g.Alarm, t, now):

@@ -57,26 +57,22 @@ func (k *keeper) managers(s kind.State) managers {
 
 func (k *keeper) listen(ctx context.Context, _ kind.Leader) error {
 	defer k.heard.Store(nil) // it would be outdated after the next election
+	var watch lookout
 	for range backoff.Ticks(ctx, askEvery) {
-		var heard *hearing
-		if q := k.question.Load(); q != nil {
-			heard = new(k.ask(ctx, *q))
+		q := k.question.Load()
+		if q == nil {
+			watch = lookout{}
+			k.heard.Store(nil)
+			continue
 		}
-		k.heard.Store(heard)
+
+		heard := q.managers.hear(ctx, q.known)
+		if err := watch.bridge(ctx, *q, heard, time.Now()); err != nil {
+			k.Log.Warn("cannot repeat alarms to Alertmanager, retrying", "error", err)
+		}
+		k.heard.Store(&heard)
 	}
 	return context.Cause(ctx)
-}
-
-func (k *keeper) ask(ctx context.Context, q question) hearing {
-	heard := q.managers.hear(ctx, q.known)
-	if len(heard.forgotten) == 0 {
-		return heard
-	}
-
-	if err := q.managers.remind(ctx, q.deployment, heard.forgotten); err != nil {
-		k.Log.Warn("cannot give Alertmanager its alarms back, retrying", "error", err)
-	}
-	return heard
 }
 
 func (k *keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {

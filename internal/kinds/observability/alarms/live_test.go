@@ -1,6 +1,7 @@
 package alarms
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -160,7 +161,7 @@ func TestTwoAlertmanagers(t *testing.T) {
 	t.Cleanup(web.Close)
 	m, processes := startManagers(t, 2, configFile(t, allReceivers(mail.Addr().String()), web.URL))
 	raise := func(name string) {
-		a := alert{Labels: api.Labels{labelName: name, "node": "a\nb"}, StartsAt: time.Now(), EndsAt: time.Now().Add(time.Hour)}
+		a := alert{Labels: api.Labels{labelName: name, labelSeverity: "none", "node": "a\nb"}, StartsAt: time.Now(), EndsAt: time.Now().Add(time.Hour)}
 		a.Annotations.Summary = "<!channel>"
 		poll.Until(t, "the alarm is accepted", func() error { return m.raise(t.Context(), a) })
 	}
@@ -223,33 +224,100 @@ func TestTwoAlertmanagers(t *testing.T) {
 	}
 }
 
-// TestForgottenAlarmResolves has an Alertmanager that has lost an alarm with its machine, and no Prometheus that repeats it.
-func TestForgottenAlarmResolves(t *testing.T) {
-	size.Long(t, "Alertmanager waits for Prometheus")
+// TestSilenceStopsMessages also checks that it only stops those of its labels, and only until it ends.
+func TestSilenceStopsMessages(t *testing.T) {
+	size.Long(t, "Alertmanager waits between two messages")
 	t.Parallel()
+	in, q := withWebhook(t)
+	silences, err := q.managers.silencer(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	silence := api.Silence{Name: "NodeDown", Labels: api.Labels{"node": "muted"}, Until: time.Now().Add(time.Hour)}
+	if silence.ID, err = silences.put(t.Context(), silence, time.Now()); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, node := range []string{"muted", "first", "second"} { // each message proves that the earlier alarms had their turn
+		a := alert{Labels: api.Labels{labelName: "NodeDown", "node": node}, StartsAt: time.Now(), EndsAt: time.Now().Add(time.Hour)}
+		if err := q.managers.raise(t.Context(), a); err != nil {
+			t.Fatal(err)
+		}
+		if node != "muted" {
+			in.await(t, "/webhook", node, 1)
+		}
+	}
+	if got := in.count("/webhook", "muted"); got > 0 {
+		t.Fatalf("the silenced alarm has sent %d messages", got)
+	}
+
+	if err := silences.end(t.Context(), silence); err != nil {
+		t.Fatal(err)
+	}
+	in.await(t, "/webhook", "muted", 1)
+}
+
+// withWebhook starts one Alertmanager that sends to an inbox.
+func withWebhook(t *testing.T) (*inbox, question) {
 	in, d := &inbox{}, monitored()
 	set(d, settingWebhook, true)
 	web := httptest.NewServer(in)
 	t.Cleanup(web.Close)
 	m, _ := startManagers(t, 1, configFile(t, d, web.URL))
+	return in, question{deployment: d.Deployment, managers: m}
+}
 
-	sent := alert{Labels: api.Labels{labelName: "NodeDown", labelSeverity: "critical", labelStack: d.Stack, "node": "data-1"}}
+// TestAlarmOutlastsPrometheus has an Alertmanager that has lost an alarm with its machine, and no Prometheus that repeats it.
+func TestAlarmOutlastsPrometheus(t *testing.T) {
+	size.Long(t, "Alertmanager waits for Prometheus")
+	t.Parallel()
+	in, q := withWebhook(t)
+	sent := alert{Labels: api.Labels{labelName: "NodeDown", labelSeverity: "critical", labelStack: q.deployment.Stack, "node": "data-1"}}
 	sent.StartsAt = time.Now().Add(-time.Hour)
 	labels := model.LabelSet{}
 	for name, value := range sent.Labels {
 		labels[model.LabelName(name)] = model.LabelValue(value)
 	}
 	sent.Fingerprint = labels.Fingerprint().String()
-	known := []api.Alarm{sent.alarm()}
+	q.known = []api.Alarm{sent.alarm()}
 
-	if err := m.remind(t.Context(), d.Deployment, m.hear(t.Context(), known).forgotten); err != nil {
+	watch := lookout{lastSeen: time.Now().Add(-blindAfter)}
+	lead := func() hearing {
+		heard := q.managers.hear(t.Context(), q.known)
+		if err := watch.bridge(t.Context(), q, heard, time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		return heard
+	}
+	const resolved = `"status":"resolved"`
+
+	expired := time.Now().Add(lease + 5*time.Second)
+	lead()
+	poll.Until(t, "its first lease has ended", func() error {
+		if heard := lead(); indexOf(heard.firing, sent.Fingerprint) < 0 {
+			t.Fatalf("it has ended: %+v", heard)
+		}
+		if time.Now().Before(expired) {
+			return errors.New("not yet")
+		}
+		return nil
+	})
+	if in.count("/webhook", resolved) > 0 || in.count("/webhook", blindAlarm) != 1 {
+		t.Fatalf("want one message about the monitoring, and none that resolves: %q", in.messages)
+	}
+
+	back := alert{Labels: api.Labels{labelName: watchdog.Name, labelSeverity: watchdog.Severity}}
+	back.StartsAt, back.EndsAt = time.Now(), time.Now().Add(time.Hour)
+	if err := q.managers.raise(t.Context(), back); err != nil {
 		t.Fatal(err)
 	}
-	if heard := m.hear(t.Context(), known); indexOf(heard.firing, sent.Fingerprint) < 0 || len(heard.forgotten) > 0 {
-		t.Fatalf("it is not the same alarm: %+v", heard)
-	}
-	in.await(t, "/webhook", `"status":"resolved"`, 1)
-	if heard := m.hear(t.Context(), known); heard.partial || len(heard.firing)+len(heard.forgotten) > 0 {
-		t.Errorf("it has not ended: %+v", heard)
+	poll.Until(t, "both end when a Prometheus works", func() error {
+		if heard := lead(); heard.partial || len(heard.firing) > 0 || in.count("/webhook", resolved) < 2 {
+			return fmt.Errorf("the leader has heard %+v", heard)
+		}
+		return nil
+	})
+	if got := in.count("/", watchdog.Severity); got > 0 {
+		t.Errorf("the watchdog has sent %d messages", got)
 	}
 }

@@ -92,6 +92,11 @@ type alert struct {
 	} `json:"status,omitzero"`
 }
 
+// again returns the alert as Prometheus would send it.
+func (a alert) again() alert {
+	return alert{Labels: a.Labels, Annotations: a.Annotations, StartsAt: a.StartsAt, EndsAt: a.EndsAt}
+}
+
 // alarm translates an alert. Its texts may come from any service's metrics, and go into etcd, terminals and variables.
 func (a alert) alarm() api.Alarm {
 	out := api.Alarm{
@@ -113,30 +118,43 @@ func (a alert) alarm() api.Alarm {
 
 func oneLine(text string) string { return shortLine(text, maxSummary) }
 
-// shortLine cuts a text after some bytes, and replaces its control characters.
+// shortLine cuts a text after some bytes, and replaces its control characters. It prefers the end of a clause, because
+// half a command may do harm.
 func shortLine(text string, limit int) string {
-	text = strings.ToValidUTF8(text[:min(len(text), limit)], "")
+	if len(text) > limit {
+		text = text[:limit]
+		if end := strings.LastIndex(text, "; "); end > 0 {
+			text = text[:end]
+		}
+	}
+	text = strings.ToValidUTF8(text, "")
 	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
 }
 
-// firing returns the alarms that any Alertmanager has, critical ones first. It also returns those who responded.
-func (m managers) firing(ctx context.Context) ([]api.Alarm, managers, error) {
+// alerts returns those of all Alertmanagers, and who has responded.
+func (m managers) alerts(ctx context.Context) ([]alert, managers, error) {
 	answers, live, err := callAll[[]alert](ctx, m, http.MethodGet, "alerts", nil)
+	return slices.Concat(answers...), live, err
+}
+
+// alarmsOf returns each alarm once, critical ones first.
+func alarmsOf(all []alert) []api.Alarm {
 	found := map[string]api.Alarm{}
-	for _, a := range slices.Concat(answers...) {
+	for _, a := range all {
 		if a.Labels[labelName] != pingAlarm && !found[a.Fingerprint].Silenced {
 			found[a.Fingerprint] = a.alarm()
 		}
 	}
 	return slices.SortedFunc(maps.Values(found), func(a, b api.Alarm) int {
 		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Name, b.Name), a.Since.Compare(b.Since), cmp.Compare(a.ID, b.ID))
-	}), live, err
+	})
 }
 
 // hear asks for the alarms. If a known one is missing, it finds out whether that means its end.
 func (m managers) hear(ctx context.Context, known []api.Alarm) hearing {
-	firing, live, err := m.firing(ctx)
-	out := hearing{firing: firing, failed: err != nil, partial: true}
+	alerts, live, err := m.alerts(ctx)
+	firing := alarmsOf(alerts)
+	out := hearing{alerts: alerts, firing: firing, failed: err != nil, partial: true}
 	missing := lists.Filter(known, func(a api.Alarm) bool { return indexOf(firing, a.ID) < 0 })
 	if len(missing) == 0 {
 		return out
@@ -157,20 +175,16 @@ func (m managers) hear(ctx context.Context, known []api.Alarm) hearing {
 	return out
 }
 
-// remind gives alarms back to Alertmanagers that have restarted, because these only resolve what they have. Each alarm
-// ends unless Prometheus repeats it. That may have restarted too, and then waits for the time of the rule again.
-func (m managers) remind(ctx context.Context, d api.Deployment, forgotten []api.Alarm) error {
-	const longestWait = 15 * time.Minute
-	var all []alert
+// reminders returns alarms for Alertmanagers that have restarted, because these only resolve what they have.
+func reminders(d api.Deployment, forgotten []api.Alarm, now time.Time) (out []alert) {
 	for _, a := range forgotten {
-		rule, _ := lists.Find(allRules(d), func(r Rule) bool { return r.Name == a.Name })
-		again := alert{StartsAt: a.Since, EndsAt: time.Now().Add(2*warmUp + min(rule.For, longestWait))}
+		again := alert{StartsAt: a.Since, EndsAt: now.Add(lease)}
 		again.Labels = api.Labels{labelName: a.Name, labelSeverity: a.Severity, labelStack: d.Stack}
 		maps.Copy(again.Labels, a.Labels)
 		again.Annotations.Summary = a.Summary
-		all = append(all, again)
+		out = append(out, again)
 	}
-	return m.raise(ctx, all...)
+	return out
 }
 
 // raise gives alarms to all, as Prometheus does.

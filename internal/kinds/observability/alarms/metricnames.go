@@ -13,7 +13,7 @@ const metricPrefix = "devctl_"
 // metricNames are those of all of devctl's metrics, without the prefix. A test compares them with the code that adds them.
 var metricNames = strings.Fields(`
 	backup_failed backup_interval_seconds backup_timestamp_seconds certificate_expiry_timestamp_seconds
-	certificate_lifetime_seconds condition_info conditions controller_leader data_primary_up data_replicas data_replicas_wanted
+	certificate_lifetime_seconds condition_held condition_info conditions controller_leader data_primary_up data_replicas data_replicas_wanted
 	etcd_database_bytes etcd_member_up etcd_members etcd_members_healthy etcd_quorum etcd_quota_bytes logs_backlog_seconds
 	logs_lost_total logs_sent_total node_cpu_seconds_total node_disk_size_bytes node_disk_used_bytes node_lost
 	node_memory_size_bytes node_memory_used_bytes node_processors node_up planned_work postgres_commits_total

@@ -15,6 +15,8 @@ import (
 const (
 	// patience is how long planned work may take until it counts as a fault.
 	patience = 10 * time.Minute
+	// settleTime is how long the members and instances of a node may need after its planned return.
+	settleTime = 2 * time.Minute
 	// shortestOutage lets Prometheus see the loss of a node that is back at once.
 	shortestOutage = 45 * time.Second
 	// reconnectTime is how long nodes may need to find a new main node.
@@ -28,8 +30,14 @@ type presence struct {
 	Config  string    `json:"config,omitempty"`
 	Started time.Time `json:"started,omitzero"` // of its agent
 	Excused time.Time `json:"excused,omitzero"` // since when it is away as planned
+	Back    time.Time `json:"back,omitzero"`    // from the last such absence
 	Lost    time.Time `json:"lost,omitzero"`    // since when it is away otherwise
 	Main    time.Time `json:"main,omitzero"`    // the start of the only main node, once it has reported to that
+}
+
+// excused reports whether the node is away as planned, or has just returned from that.
+func (p presence) excused(now time.Time) bool {
+	return p.Lost.IsZero() && (!p.Excused.IsZero() || now.Sub(p.Back) < settleTime)
 }
 
 // outages returns the nodes that are gone without a plan, or were a moment ago.
@@ -42,7 +50,7 @@ func (r Record) outages() (out []api.Identity) {
 	return out
 }
 
-// planned reports whether planned work explains why members, replicas or instances are missing.
+// planned reports whether nodes have just been changed as planned, and none is lost.
 func (r Record) planned(now time.Time) bool {
 	return now.Sub(r.Work) < patience && len(r.outages()) == 0
 }
@@ -51,10 +59,10 @@ func metrics(s kind.State, st api.Status, to metric.Subject) {
 	if !enabled(s.Deployment) {
 		return
 	}
-	addConditions(s.Deployment.With(s.Stored()), st, to)
-
 	r := Key.In(s.Values)
-	to.AddBool("devctl_planned_work", "Whether planned work may be in progress, and no node is lost.", r.planned(s.Time))
+	survey{state: s, target: s.Deployment.With(s.Stored()), status: st, record: r}.addTo(to)
+
+	to.AddBool("devctl_planned_work", "Whether nodes have just been changed as planned, and none is lost.", r.planned(s.Time))
 	for _, n := range r.outages() {
 		node := to.With("node", n.Name).With("role", string(n.Role)).With("zone", n.Zone).With("address", n.Address)
 		node.Add("devctl_node_lost", "A node that is gone without a plan, or was a moment ago.", 1)
@@ -90,10 +98,10 @@ func (r *Record) watch(s kind.State, d api.Target) {
 	r.Nodes = nodes
 }
 
-// layoutOf identifies a deployment without its services. Teams deploy these all day, which must not hold back alarms.
+// layoutOf identifies the machines of a deployment. Changes of its services and settings take no node away.
 func layoutOf(d api.Deployment) string {
-	d.Services = nil
-	text, _ := json.Marshal(d) // it is plain data
+	machines := api.Deployment{Nodes: d.Nodes, Endpoint: d.Endpoint, Workers: d.Workers}
+	text, _ := json.Marshal(machines) // it is plain data
 	return api.HashOf(string(text))
 }
 
@@ -114,6 +122,10 @@ func (p presence) next(s kind.State, d api.Target, work time.Time) presence {
 	}
 	if away {
 		return p
+	}
+
+	if !p.Excused.IsZero() {
+		p.Back = s.Time
 	}
 	p.Machine, p.Config, p.Started, p.Excused = n.ID, n.Config, n.Started, time.Time{}
 	if main, up := s.Node(onlyMain(d)); up && n.LastHeartbeat.After(main.Started) {

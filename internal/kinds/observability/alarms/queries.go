@@ -1,109 +1,112 @@
 package alarms
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
-// builtInRule fires for conditions, for the results of its Expr, or for both. Its Summary is only for the latter.
+// builtInRule fires for conditions, or for the results of its Expr. Its Summary is only for the latter.
 type builtInRule struct {
 	Rule
 	codes  []api.Code // of the conditions that raise it, with their own messages
-	rest   bool       // instead of codes: all that no other rule has
-	covers []api.Code // of the conditions whose cause Expr finds by itself
 	labels string     // tell its alarms apart
 
-	// held keeps its alarms while there is no quorum. The controllers then report nothing, which does not mean that all is well.
-	// Rules with conditions are always held.
-	held bool
-	// patient raises no new alarms during planned work.
-	patient bool
-	// yields are operands of PromQL's "unless" for which it raises no new alarms either.
-	yields []string
-	// linger keeps an alarm whose cause comes and goes.
-	linger time.Duration
+	// unseen selects those of its alarms for which Expr lacks the data. They do not end.
+	unseen string
+	// ofService starts no alarm for a service whose trouble has another one.
+	ofService bool
 }
 
-// lastReported is the summary of an alarm that is held, and whose message only the controllers know.
-const lastReported = "No controller has reported that it has ended; see why: devctl status"
+// lastSeen is the summary of an alarm while its data is missing.
+const lastSeen = "No data shows that it has ended; see why: devctl status"
 
 // complete returns the rule as Prometheus gets it.
 func (r builtInRule) complete() Rule {
-	conditions := r.conditions()
-	if conditions != "" {
-		r.Summary = "{{ with $labels." + labelMessage + " }}{{ . }}{{ else }}" + cmp.Or(r.Summary, lastReported) + "{{ end }}"
+	if len(r.codes) > 0 {
+		r.labels = strings.TrimPrefix(r.labels+", "+labelSubjects, ", ")
 	}
-	found := r.either(conditions, r.Expr)
 	firing := fmt.Sprintf(`max by (%s) (ALERTS{alertname=%q, alertstate="firing"})`, r.labels, r.Name)
 
-	r.Expr = found
-	if r.patient {
-		r.yields = append(slices.Clip(r.yields), "on() devctl_planned_work == 1")
+	found := r.anyOf(r.conditions(), r.Expr)
+	if held := r.held(); held != "" { // alarms that already fire continue
+		found = r.anyOf(fmt.Sprintf("(%s) unless %s", found, held), fmt.Sprintf("(%s) and on (%s) %s", found, r.labels, firing))
 	}
-	if len(r.yields) > 0 { // alarms that already fire continue
-		unless := fmt.Sprintf("(%s) unless %s", found, strings.Join(r.yields, " unless "))
-		r.Expr = r.either(unless, fmt.Sprintf("(%s) and on (%s) %s", found, r.labels, firing))
-	}
-	if r.held || conditions != "" {
-		r.Expr = r.either(r.Expr, firing+" unless on() devctl_planned_work")
-	}
+
+	unseen := lists.Map(r.gaps(), func(gap string) string { return firing + " " + gap })
+	r.Expr = r.anyOf(found, fmt.Sprintf(`label_replace(%s, %q, %q, "", "")`, r.anyOf(unseen...), labelMessage, lastSeen))
+	r.Summary = "{{ with $labels." + labelMessage + " }}{{ . }}{{ else }}" + r.Summary + "{{ end }}"
 	return r.Rule
 }
 
-// either returns a query with one result for each alarm. It prefers that of first. One of the two may be empty.
-func (r builtInRule) either(first, second string) string {
-	if first == "" || second == "" {
-		return first + second
-	}
-	return fmt.Sprintf("(%s) or on (%s) (%s)", first, r.labels, second)
+// anyOf returns a query with one result for each alarm, that of the first query which has one. It skips empty queries.
+func (r builtInRule) anyOf(all ...string) string {
+	all = lists.Without(all, []string{""})
+	return "(" + strings.Join(all, ") or on ("+r.labels+") (") + ")"
+}
+
+// ofCodes returns the selector for the rule's conditions.
+func (r builtInRule) ofCodes() string {
+	return fmt.Sprintf("{code=~%q}", strings.Join(lists.Map(r.codes, func(c api.Code) string { return string(c) }), "|"))
 }
 
 // conditions returns the query for the rule's conditions, if it has any. It takes one message for each alarm, because two
 // controllers may word the same condition differently, for example with its age.
 func (r builtInRule) conditions() string {
-	match, codes := "=~", r.codes
-	if r.rest {
-		match, codes = "!~", claimedCodes()
-	}
-	if len(codes) == 0 {
+	if len(r.codes) == 0 {
 		return ""
 	}
+	return fmt.Sprintf(`topk by (%s) (1, max by (%[1]s, %s) (devctl_condition_info%s))`, r.labels, labelMessage, r.ofCodes())
+}
 
-	var names []string
-	for _, code := range codes {
-		names = append(names, string(code))
+// held returns the operands of "unless" for the alarms that must not start, or "". The reason must have lasted for a
+// while: a cause that comes and goes raises no alarm itself, so it must not hide another.
+func (r builtInRule) held() string {
+	const query = `on (%s) min by (%[1]s) (min_over_time(devctl_condition_held%s[%.0fs])) == 1`
+	lasted := max(r.For/2, 30*time.Second).Seconds()
+
+	var all []string
+	if len(r.codes) > 0 {
+		all = append(all, fmt.Sprintf(query, r.labels, r.ofCodes(), lasted))
 	}
-	withMessage := strings.TrimPrefix(r.labels+", "+labelMessage, ", ")
-	const query = `topk by (%s) (1, max by (%s) (devctl_condition_info{code%s%q}))`
-	return fmt.Sprintf(query, r.labels, withMessage, match, strings.Join(names, "|"))
-}
-
-// claimedCodes returns the codes that raise a rule of their own.
-func claimedCodes() (out []api.Code) {
-	for _, r := range builtIn {
-		out = append(out, r.codes...)
+	if r.ofService {
+		all = append(all, fmt.Sprintf(query, "service", `{code=""}`, lasted))
 	}
-	return out
+	return strings.Join(all, " unless ")
 }
 
-// isCovered reports whether a rule finds the cause of a condition by itself.
-func isCovered(code api.Code) bool {
-	return slices.ContainsFunc(slices.Concat(builtIn, logRules), func(r builtInRule) bool { return slices.Contains(r.covers, code) })
+// gaps returns what selects the firing alarms whose data is missing.
+func (r builtInRule) gaps() []string {
+	all := []string{"unless on() " + storing, r.unseen}
+	if len(r.codes) > 0 {
+		all = append(all, "unless on() "+reporting, "and on (node) devctl_node_up == 0")
+	}
+	return lists.Without(all, []string{""})
 }
 
-// pingQuery has a result unless none of these receivers can be reached. A failing receiver is tried all the time, if only with
-// the alarm DeliveryFails.
+// linger returns how long an alarm outlasts its cause. Numbers swing around their limits, and a new agent needs a moment
+// to measure.
+func (r builtInRule) linger() time.Duration {
+	measured := slices.Contains(r.codes, api.CodeDiskFull) || slices.Contains(r.codes, api.CodeProxyConnections)
+	if measured || r.ofService {
+		return time.Minute
+	}
+	return 0
+}
+
+// pingQuery has a result while alarms work: the monitoring is not blind, and one of these receivers can be reached.
+// A failing receiver is tried all the time, if only with the alarm DeliveryFails.
 func pingQuery(receivers int) string {
 	const (
 		of       = `{job="devctl-alertmanager", receiver_name!="ping"}`
 		failures = "alertmanager_notification_requests_failed_total" + of
 		failing  = "sum by (receiver_name) (increase(" + failures + "[5m])) > 0"
 		working  = "sum by (receiver_name) (increase((alertmanager_notification_requests_total" + of + " - " + failures + ")[5m:30s])) > 0"
+		blind    = `ALERTS{alertname=~"QuorumLost|` + blindAlarm + `", alertstate="firing"}`
 	)
-	return fmt.Sprintf("vector(1) unless on() count(%s unless %s) >= %d", failing, working, receivers)
+	return fmt.Sprintf("%s unless on() %s unless on() count(%s unless %s) >= %d", Sight, blind, failing, working, receivers)
 }

@@ -32,6 +32,7 @@ func (r Record) AddTo(s *api.Scaled) { s.Grown = r.Grown }
 
 // hearing is the latest answer of the Alertmanagers.
 type hearing struct {
+	alerts []alert
 	firing []api.Alarm
 	failed bool
 	// partial is set if an alarm that is missing may still fire. An Alertmanager forgets its alarms when it restarts.

@@ -44,7 +44,7 @@ func (k *keeper) getAlarms(w http.ResponseWriter, r *http.Request, s kind.State)
 		out.Recent = Key.In(s.Values).Recent
 
 		var silences silencer
-		firing, live, err := k.managers(s).firing(r.Context())
+		alerts, live, err := k.managers(s).alerts(r.Context())
 		if err == nil {
 			silences, err = live.silencer(r.Context())
 		}
@@ -54,7 +54,7 @@ func (k *keeper) getAlarms(w http.ResponseWriter, r *http.Request, s kind.State)
 		if err != nil {
 			out.Problem = err.Error()
 		}
-		out.Firing, out.Silences = append(out.Firing, firing...), append(out.Silences, silences.all...)
+		out.Firing, out.Silences = append(out.Firing, alarmsOf(alerts)...), append(out.Silences, silences.all...)
 	}
 	return httpbody.OK(w, out)
 }

@@ -10,7 +10,6 @@ import (
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/kinds/observability/logshipping"
 )
 
 // Alarms that do not mean trouble.
@@ -29,18 +28,16 @@ const (
 // labelMessage has the text of a condition. Rules move it into the summary, so that a new text is not a new alarm.
 const labelMessage = "message"
 
+// labelSubjects is only in an alarm that stands for many subjects.
+const labelSubjects = "subjects"
+
 // maxResults is how many alarms a rule of users may raise at once. With more, it fails.
 const maxResults = 50
 
 // rulesOf returns the built-in rules that users have not replaced, and their own.
 func rulesOf(d api.Deployment) (kept []builtInRule, own []Rule) {
 	own = kind.Value[[]Rule](d, SettingRules)
-	kept = slices.Clone(builtIn)
-	if logshipping.On(d) {
-		kept = append(kept, logRules...)
-	}
-
-	return slices.DeleteFunc(kept, func(r builtInRule) bool {
+	return slices.DeleteFunc(builtIn(), func(r builtInRule) bool {
 		return slices.ContainsFunc(own, func(other Rule) bool { return other.Name == r.Name })
 	}), own
 }
@@ -63,16 +60,17 @@ func Names(d api.Deployment) []string {
 
 // Rules returns the rule file of Prometheus. Each rule has its own group, so a slow one does not delay the others.
 func Rules(d api.Deployment) string {
-	kept, own := rulesOf(d)
-	if kind.Value[bool](d, settingPing) {
-		ping := Rule{Name: pingAlarm, Expr: pingQuery(len(receiversOf(d))), Severity: "none", Summary: "Alarms work"}
-		kept = append(kept, builtInRule{Rule: ping})
-	}
-
 	var b strings.Builder
 	b.WriteString("groups:\n")
+	b.WriteString(watchdog.group(d.Stack, 0, 0, ""))
+	if kind.Value[bool](d, settingPing) {
+		ping := Rule{Name: pingAlarm, Expr: pingQuery(len(receiversOf(d))), Severity: "none", Summary: "Alarms work"}
+		b.WriteString(ping.group(d.Stack, 0, 0, ""))
+	}
+
+	kept, own := rulesOf(d)
 	for _, r := range kept {
-		b.WriteString(r.complete().group(d.Stack, 0, r.linger, ", "+labelMessage+`: ""`))
+		b.WriteString(r.complete().group(d.Stack, 0, r.linger(), ", "+labelMessage+`: ""`))
 	}
 	for _, r := range own {
 		b.WriteString(r.group(d.Stack, maxResults, 0, ""))
@@ -80,7 +78,7 @@ func Rules(d api.Deployment) string {
 	return b.String()
 }
 
-const groupText = `  - name: %[1]s
+const groupText = `  - name: %[11]s
     interval: %.0[2]fs
     limit: %[3]d
     rules:
@@ -94,8 +92,19 @@ const groupText = `  - name: %[1]s
 
 // group returns the rule as a group. A rule that waits anyway is evaluated less often. A limit of 0 means none.
 func (r Rule) group(stack string, limit int, linger time.Duration, moreLabels string) string {
-	interval := min(max(r.For/4, 5*time.Second), 30*time.Second)
+	interval := 30 * time.Second
+	switch {
+	case r.For < time.Minute:
+		interval = 5 * time.Second
+	case r.For < 2*time.Minute:
+		interval = 10 * time.Second
+	}
+
+	name := r.Name
+	if r == watchdog { // the ping's group has its name
+		name = "devctl watchdog"
+	}
 	summary := cmp.Or(r.Summary, r.Name+" has the value {{ $value }}")
 	return fmt.Sprintf(groupText, quote(r.Name), interval.Seconds(), limit, quote(r.Expr), r.For.Seconds(),
-		quote(r.Severity), quote(stack), quote(summary), linger.Seconds(), moreLabels)
+		quote(r.Severity), quote(stack), quote(summary), linger.Seconds(), moreLabels, quote(name))
 }

@@ -4,12 +4,10 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/kinds/observability/logshipping"
 	"devctl/test/program"
 )
 
@@ -31,13 +29,15 @@ func write(t *testing.T, dir, name, text string) (path string) {
 	return path
 }
 
+// scraped starts the series that shows that Prometheus stores samples.
+const scraped = `      - {series: 'up{job="devctl"}', values: `
+
 func TestRules(t *testing.T) {
 	t.Parallel()
 	d, dir := monitored(), t.TempDir()
 	for _, key := range []string{settingPing, settingChat, settingWebhook} {
 		set(d, key, true)
 	}
-	set(d, logshipping.Setting, true)
 	set(d, SettingRules, []Rule{{
 		Name: "Own", Expr: "queue # a comment\n> 5", Severity: "warning", Summary: `"{{ $labels.name }}": {{ $value }} ${secret:redis-app} \ #`,
 	}})
@@ -48,27 +48,27 @@ func TestRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range slices.Concat(builtIn, logRules) {
-		if r.Expr != "" && !strings.Contains(string(cases), "- alertname: "+r.Name+"\n") {
+	for _, r := range queries {
+		if !strings.Contains(string(cases), "- alertname: "+r.Name+"\n") {
 			t.Errorf("%s fires in no case", r.Name)
 		}
 	}
-	write(t, dir, "rules.yml", Rules(d.Deployment))
-	program.Must(t, "promtool", "test", "rules", write(t, dir, "cases.yml", string(cases)))
-}
 
-func TestLogRulesNeedLogShipping(t *testing.T) {
-	t.Parallel()
-	if text := Rules(monitored().Deployment); strings.Contains(text, "devctl_logs") {
-		t.Errorf("the rules are:\n%s", text)
+	parts := strings.SplitAfter(string(cases), "input_series:\n")
+	for i := 1; i < len(parts); i++ {
+		if !strings.HasPrefix(parts[i], scraped) {
+			parts[i] = scraped + "1x60}\n" + parts[i]
+		}
 	}
+	write(t, dir, "rules.yml", Rules(d.Deployment))
+	program.Must(t, "promtool", "test", "rules", write(t, dir, "cases.yml", strings.Join(parts, "")))
 }
 
 func TestOwnRuleReplacesBuiltIn(t *testing.T) {
 	t.Parallel()
 	d := monitored()
 	set(d, SettingRules, []Rule{{Name: "DiskNearlyFull", Expr: "own_disk > 1", Severity: "critical"}})
-	if text := Rules(d.Deployment); strings.Contains(text, "devctl_node_disk") || !strings.Contains(text, "own_disk") {
+	if text := Rules(d.Deployment); strings.Contains(text, string(api.CodeDiskFull)) || !strings.Contains(text, "own_disk") {
 		t.Errorf("the rules are:\n%s", text)
 	}
 	program.Must(t, "promtool", "check", "rules", write(t, t.TempDir(), "rules.yml", Rules(d.Deployment)))

@@ -87,7 +87,8 @@ func TestNotes(t *testing.T) {
 		"catching up": {senders: []sender.State{{Waiting: ago(time.Hour)}},
 			want: []string{"the logs of worker-1 are 1h0m0s behind: the sender is catching up"}},
 		"wrong token": {senders: []sender.State{refused, refused, refused, refused, refused}, stuck: true,
-			want: []string{"the logs of worker-1, worker-2, worker-3 and 2 more are 12m0s behind: logs.example responds 401 Unauthorized"}},
+			want: []string{"5 nodes (worker-1, worker-2, worker-3 and 2 more), for example: " +
+				"the logs of worker-1 are 12m0s behind: logs.example responds 401 Unauthorized"}},
 		"no sender": {senders: []sender.State{{Position: sender.Position{Time: ago(time.Minute)}}}, stopped: true,
 			want: []string{"the logs of worker-1 are 1m0s behind: the sender does not run"}},
 		"a gap": {senders: []sender.State{{Gap: gap}}, want: []string{
@@ -107,7 +108,7 @@ func TestNotes(t *testing.T) {
 				s.Nodes = append(s.Nodes, n)
 			}
 
-			if diff := cmp.Diff(c.want, notes(s).Sentences()); diff != "" {
+			if diff := cmp.Diff(c.want, notes(s).Grouped().Sentences()); diff != "" {
 				t.Errorf("notes (-want +got):\n%s", diff)
 			}
 			if got := Stuck(s.Nodes[0]); got != c.stuck {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"devctl/api"
@@ -14,12 +13,8 @@ import (
 	"devctl/internal/kinds/observability/logshipping/otlp"
 )
 
-const (
-	// notableBacklog is the age from which the status shows unsent lines.
-	notableBacklog = 10 * time.Second
-	// maxNamed is how many nodes a note names.
-	maxNamed = 3
-)
+// notableBacklog is the age from which the status shows unsent lines.
+const notableBacklog = 10 * time.Second
 
 // correct drops the report of a node without a sender, and makes the texts of others safe for terminals.
 func correct(n *api.NodeRecord, current []api.Assignment) {
@@ -56,27 +51,17 @@ func status(v kind.View) kind.Status {
 
 // notes describes backlogs and gaps. Neither changes the verdict, because no visitor notices them.
 func notes(s kind.State) (all api.Conditions) {
-	if behind := lists.Filter(s.Nodes, isBehind); len(behind) > 0 {
-		all = append(all, backlogNote(behind))
+	for _, n := range s.Nodes {
+		if isBehind(n) {
+			reason := cmp.Or(n.Logs.Problem, "the sender is catching up")
+			c := api.CodeLogsBehind.Of("", "the logs of %s are %s behind: %s", n.Name, n.Logs.Backlog.Round(time.Second), reason)
+			all = append(all, c.On(n.Name))
+		}
+		if hasGap(n) {
+			all = append(all, gapNote(n.Name, n.Logs.Gap))
+		}
 	}
-
-	withGaps := lists.Filter(s.Nodes, hasGap)
-	for _, n := range withGaps[:min(len(withGaps), maxNamed)] {
-		all = append(all, gapNote(n.Name, n.Logs.Gap))
-	}
-	if len(withGaps) > maxNamed {
-		all = append(all, api.CodeLogsLost.Of("", "log lines of %s are missing too", named(withGaps[maxNamed:])))
-	}
-
 	return all
-}
-
-// backlogNote quotes the problem of the node that is furthest behind. The others usually have the same.
-func backlogNote(behind []api.NodeRecord) api.Condition {
-	worst := slices.MaxFunc(behind, func(a, b api.NodeRecord) int { return cmp.Compare(a.Logs.Backlog, b.Logs.Backlog) })
-	reason := cmp.Or(worst.Logs.Problem, "the sender is catching up")
-
-	return api.CodeLogsBehind.Of("", "the logs of %s are %s behind: %s", named(behind), worst.Logs.Backlog.Round(time.Second), reason)
 }
 
 func gapNote(node string, gap api.LogGap) api.Condition {
@@ -88,17 +73,6 @@ func gapNote(node string, gap api.LogGap) api.Condition {
 	const format = "%s that %s wrote from %s to %s UTC did not reach the receiver: %s"
 	from, until := gap.From.UTC().Format(time.DateTime), gap.Until.UTC().Format(time.DateTime)
 	return api.CodeLogsLost.Of("", format, lines, node, from, until, gap.Reason).On(node)
-}
-
-// named lists the first nodes, and counts the others.
-func named(nodes []api.NodeRecord) string {
-	names := lists.Map(nodes[:min(len(nodes), maxNamed)], func(n api.NodeRecord) string { return n.Name })
-	text := strings.Join(names, ", ")
-	if len(nodes) > maxNamed {
-		text += fmt.Sprintf(" and %d more", len(nodes)-maxNamed)
-	}
-
-	return text
 }
 
 func metrics(s kind.State, _ api.Status, to metric.Subject) {

@@ -38,7 +38,7 @@ var Kind = kind.Kind{
 			{Key: daysSetting, Default: 15, Min: 1, Max: 400, Want: "a number of days from 1 to 400",
 				Doc: "Days after which Prometheus deletes samples. Default: 15."},
 			{Key: diskSetting, Default: kind.Bytes(1 << 30), Min: 256 << 20, Want: "a size of at least 256MiB",
-				Doc: "Disk space from which on each Prometheus deletes its oldest samples. Default: 1GiB."},
+				Doc: "Disk space that each Prometheus reserves. It deletes its oldest samples when three quarters are used. Default: 1GiB."},
 			{Key: memorySetting, Default: kind.Bytes(512 << 20), Min: 256 << 20, Want: "a size of at least 256MiB",
 				Doc: "Memory limit of each Prometheus. Default: 512MiB."},
 		},
@@ -51,6 +51,7 @@ var Kind = kind.Kind{
 	Agent:   kind.Agent{Probe: probe},
 	Commands: []kind.Command{
 		{Use: "await-monitoring UNIT ADDRESS", Help: "wait until Prometheus or Alertmanager is ready (workers)", Run: await},
+		{Use: "monitoring-disk UNIT BYTES", Help: "mount the file system of Prometheus or Alertmanager (workers)", Run: provideDisk},
 	},
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/liveness"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 	"devctl/test/poll"
@@ -151,6 +152,20 @@ func TestOutsideFiles(t *testing.T) {
 	program.Must(t, "promtool", "check", "config", filepath.Join(dir, OutsideConfig))
 }
 
+func TestPrometheusWithoutSamplesHangs(t *testing.T) {
+	t.Parallel()
+	dir, address := t.TempDir(), kind.HostPort("127.0.46.3", api.PrometheusPort)
+	write(t, dir, File{Name: configFile})
+	program.Start(t, "prometheus", "--config.file="+filepath.Join(dir, configFile), "--web.listen-address="+address,
+		"--storage.tsdb.path="+filepath.Join(dir, "data"))
+
+	own := client{url: "http://" + address, transport: &http.Transport{}}
+	poll.Until(t, "Prometheus is ready", func() error { return own.ready(t.Context()) })
+	if !liveness.Probe(own.stores).Silent(t.Context()) {
+		t.Errorf("its agent would not restart it: %v", own.stores(t.Context()))
+	}
+}
+
 // TestQueries runs the second of two Prometheus servers with its rendered files.
 func TestQueries(t *testing.T) {
 	t.Parallel()
@@ -174,9 +189,10 @@ func TestQueries(t *testing.T) {
 		"--web.listen-address="+kind.HostPort("127.0.46.2", api.PrometheusPort), "--storage.tsdb.path="+filepath.Join(dir, "data"))
 
 	controller := must(l.Authority.Issue(pki.Profile{CommonName: "root", Client: true}, s.Time))
+	nodes := &http.Transport{TLSClientConfig: must(pki.ClientTLS(l.Authority.Cert, controller))}
 	relay := newKeeper(kind.Controller{
 		Look:  func(context.Context) (kind.State, error) { return s, nil },
-		Nodes: &http.Transport{TLSClientConfig: must(pki.ClientTLS(l.Authority.Cert, controller))},
+		Nodes: nodes,
 	}).Routes[0].Handle
 	ask := func(path, form, want string) error {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, api.PathPrometheus+path, strings.NewReader(form))
@@ -187,6 +203,8 @@ func TestQueries(t *testing.T) {
 		return nil
 	}
 	poll.Until(t, "Prometheus answers", func() error { return ask("/api/v1/query?query=6*7", "", `"42"`) })
+	own := client{url: "https://" + kind.HostPort("127.0.46.2", api.PrometheusPort), transport: nodes}
+	poll.Until(t, "it stores samples, also of controllers that are down", func() error { return own.stores(t.Context()) })
 	for _, tc := range [][3]string{
 		{"/api/v1/query", "query=6*7", `"42"`},
 		{"/api/v1/query", "query=(", `400 {"status":"error"`},

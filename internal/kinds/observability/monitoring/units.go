@@ -32,23 +32,25 @@ type server struct {
 	unit, service, entrypoint  string
 	description, documentation string
 	reason, hostname           string
-	memory                     int64
+	memory, disk               int64
 	args                       []string
 	files                      []File
-	mend                       units.Command
+	mend                       string // a shell command that runs after each stop
 }
 
 func (h host) prometheus() kind.Unit {
 	const unit = api.PrometheusUnit
+	disk := kind.Value[int64](h.d.Deployment, diskSetting)
 	return h.run(server{
 		unit: unit, service: servicePrometheus, entrypoint: "prometheus",
 		memory:      kind.Value[int64](h.d.Deployment, memorySetting),
+		disk:        disk,
 		description: "Prometheus", documentation: "https://prometheus.io/docs/prometheus/2.53/", reason: "keeps the stack's metrics",
 		hostname: "localhost", // it decides the moments of the scrapes, and both servers must agree on when an alarm ends
 		args: []string{
 			"--storage.tsdb.path=" + units.Data(unit),
 			fmt.Sprintf("--storage.tsdb.retention.time=%dd", kind.Value[int](h.d.Deployment, daysSetting)),
-			fmt.Sprintf("--storage.tsdb.retention.size=%dB", kind.Value[int64](h.d.Deployment, diskSetting)),
+			fmt.Sprintf("--storage.tsdb.retention.size=%dB", disk/4*3), // the rest is for the file system, and for merges
 			// It only deletes whole blocks, and merging them takes their space twice.
 			"--storage.tsdb.max-block-duration=6h",
 			// A viewer's queries must leave enough memory for the alarms.
@@ -58,15 +60,16 @@ func (h host) prometheus() kind.Unit {
 		},
 		files: []File{{configFile, h.prometheusConfig()}, {rulesFile, alarms.Rules(h.d.Deployment)}},
 		// The series that have filled its memory would do so again at each start. Alarms matter more than the last hours.
-		mend: units.Command{"/bin/sh", "-c", fmt.Sprintf(
-			"'case $$SERVICE_RESULT/$$EXIT_STATUS in oom-kill/*|*/137) rm -rf %[1]s/wal %[1]s/chunks_head;; esac'", units.Data(unit))},
+		mend: fmt.Sprintf("case $$SERVICE_RESULT/$$EXIT_STATUS in oom-kill/*|*/137) rm -rf %[1]s/wal %[1]s/chunks_head;; esac; ",
+			units.Data(unit)),
 	})
 }
 
 func (h host) alertmanager() kind.Unit {
 	const unit, gossipFile = api.AlertmanagerUnit, "gossip.yml"
 	p := server{
-		unit: unit, service: serviceAlertmanager, entrypoint: "prometheus-alertmanager", memory: alertmanagerMemory,
+		unit: unit, service: serviceAlertmanager, entrypoint: "prometheus-alertmanager",
+		memory: alertmanagerMemory, disk: alertmanagerDisk,
 		description: "Alertmanager", documentation: "https://prometheus.io/docs/alerting/0.28/", reason: "sends the stack's alarms",
 		args:  []string{"--storage.path=" + units.Data(unit), alarms.ManagerFlag},
 		files: []File{{configFile, alarms.Config(h.d.Deployment)}},
@@ -101,7 +104,10 @@ func (h host) run(p server) kind.Unit {
 		}, p.args...),
 		Reads: []string{units.Config(p.unit), authorityFile}, Writes: []string{units.Data(p.unit)},
 	}.Service()
-	s.Description, s.Documentation, s.Mend = p.description, p.documentation, p.mend
+	s.Description, s.Documentation = p.description, p.documentation
+	// Without its own file system, it still works until the node's disk is full.
+	s.StartPre = units.Command{"-" + api.Daemon, "monitoring-disk", "%n", fmt.Sprint(p.disk)}
+	s.Mend = units.Command{"/bin/sh", "-c", fmt.Sprintf("'%sumount --lazy --quiet %s'", p.mend, units.Data(p.unit))}
 	s.StartPost = units.Command{api.Daemon, "await-monitoring", "%n", h.Address}
 	s.StartTimeout = "15min" // Prometheus reads its last hours again
 	s.Reload = units.Command{units.Podman, "kill", "--signal=HUP", "%N"}

@@ -18,7 +18,26 @@ func previous(host string) string { return host + " still has its previous certi
 
 func date(t time.Time) string { return t.UTC().Format(time.DateOnly) }
 
-func conditions(s kind.State) api.Conditions { return append(warnings(s), notes(s)...) }
+func conditions(s kind.State) api.Conditions {
+	failed := warnings(s)
+	return slices.Concat(failed, expiring(s, failed.With(api.CodeHTTPSUnissued)), notes(s))
+}
+
+// lastDays is how long before its end a certificate that is not renewed becomes urgent.
+const lastDays = 14 * 24 * time.Hour
+
+// expiring returns those of the hosts without a new certificate whose old one ends soon.
+func expiring(s kind.State, unissued api.Conditions) (out api.Conditions) {
+	known := key.In(s.Values)
+	for _, failed := range unissued {
+		host, r := failed.Subject, known[failed.Subject]
+		if r.Directory != "" && r.Expires.Sub(s.Time) < min(lastDays, r.Expires.Sub(r.Issued)/4) {
+			c := api.CodeHTTPSInvalid.Of(host, "browsers reject %s from %s on, unless it gets a new certificate", host, date(r.Expires))
+			out = append(out, c.WithNext("%s", failed.Next))
+		}
+	}
+	return out
+}
 
 // notes returns the orders in progress, and what follows from the choice of a staging server.
 func notes(s kind.State) (out api.Conditions) {

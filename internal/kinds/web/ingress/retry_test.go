@@ -204,6 +204,13 @@ func TestIssuerRefuses(t *testing.T) {
 	if _, found := notes(s.state()).Find(wiki, api.CodeHTTPSOrdering); !found {
 		t.Errorf("after a retry, the status has %q", notes(s.state()))
 	}
+
+	for _, urgent := range []bool{false, true} {
+		if _, found := conditions(s.state()).Find(wiki, api.CodeHTTPSInvalid); found != urgent {
+			t.Errorf("the status has %q, want that the end is near: %v", conditions(s.state()), urgent)
+		}
+		s.after(7 * day)
+	}
 }
 
 // TestRetriesStayWithinLimits lets a host flap, and a command retry, every second.
