@@ -58,16 +58,9 @@ func New(ctx *pulumi.Context, name string, args Args, opts ...pulumi.ResourceOpt
 	}
 
 	cloud := program.Cloud(spec, set, host.NodeDir(bin, spec), func(node string) bool { return node != args.Replace })
-	c, err := stacks.NewCluster(ctx, name, stacks.ClusterArgs{Spec: spec, Cloud: cloud, EtcdImage: set.Etcd()},
+	cluster := stacks.ClusterArgs{Spec: spec, Cloud: cloud, EtcdImage: set.Etcd(), Provisioned: spec.Provisioned(set.Deployed())}
+	return stacks.NewCluster(ctx, name, cluster,
 		pulumi.Composite(opts...), unprotect(args.Replace), pulumi.Aliases([]pulumi.Alias{recovered}))
-	if err != nil {
-		return nil, err
-	}
-
-	const provisioned = "provisioned" // see stacks.Outputs
-	c.Outputs[provisioned] = pulumi.String(spec.Provisioned(set.Deployed()))
-	ctx.Export(provisioned, c.Outputs[provisioned])
-	return c, nil
 }
 
 // recovered finds the cluster that `devctl recover` has created, even if the program gives it a parent.

@@ -324,12 +324,32 @@ func TestTokenInTheStateIsEnough(t *testing.T) {
 	p.check(p.run(withCluster(Args{})))
 }
 
+const clusterURN = "urn:pulumi:prod::shop::" + components.ClusterType + "::shop"
+
+func TestOwnExportsAreNotRead(t *testing.T) {
+	t.Parallel()
+	own := map[string]any{"outputs": map[string]any{"build": "0.1.0"}}
+	for name, resources := range map[string]map[string]any{
+		"before the cluster": {"urn:pulumi:prod::shop::aws:rds/instance:Instance::orders": map[string]any{}},
+		"next to it":         {clusterURN: map[string]any{"outputs": map[string]any{"caCert": "PEM"}}},
+	} {
+		p := newProject(t, onAWS)
+		p.Answers = map[string]map[string]any{
+			"pulumi:pulumi:readStackOutputs":         own,
+			"pulumi:pulumi:readStackResourceOutputs": {"outputs": resources},
+		}
+		if err := p.run(withCluster(Args{})); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestOldReleaseIsRefused(t *testing.T) {
 	t.Parallel()
 	p := newProject(t, onAWS)
 	p.Answers = map[string]map[string]any{
 		"pulumi:pulumi:readStackOutputs":         {"outputs": map[string]any{"build": "0.6.0 (build 1, go1.26)"}},
-		"pulumi:pulumi:readStackResourceOutputs": {"outputs": map[string]any{}},
+		"pulumi:pulumi:readStackResourceOutputs": {"outputs": map[string]any{clusterURN: map[string]any{}}},
 	}
 
 	err := p.run(withCluster(Args{}))

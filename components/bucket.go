@@ -7,7 +7,7 @@ import (
 
 // Folders that exist in the buckets of all clouds.
 const (
-	FolderArtifacts = "artifacts"      // the daemon; its name depends on its content
+	FolderArtifacts = "artifacts"      // the daemon and the downloads of snippets; names depend on the content
 	FolderImages    = api.BucketImages // archives of devctl's images
 )
 
@@ -34,13 +34,19 @@ func (d Daemon) Name() string { return "devctld-" + d.SHA256[:min(HashLength, le
 func (d Daemon) Key() string { return FolderArtifacts + "/" + d.Name() }
 
 // BucketBoot returns what the machines of a network download from the bucket with the given URL.
-func BucketBoot(platform api.Platform, url, cidr string, daemon Daemon) Boot {
+func BucketBoot(platform api.Platform, url, cidr string, daemon Daemon, remotes []ignition.Remote) Boot {
+	copies := map[string]string{}
+	for _, remote := range remotes {
+		copies[remote.Hash] = url + "/" + downloadKey(remote)
+	}
+
 	return Boot{
 		Platform: platform,
 		Images:   url + "/" + FolderImages,
 		Downloads: []ignition.Download{
 			{Path: api.Daemon, Mode: 0o755, Source: ignition.Source{URL: url + "/" + daemon.Key(), SHA256: daemon.SHA256}},
 		},
+		Copies:   copies,
 		Registry: url + "/" + Registry(cidr),
 	}
 }

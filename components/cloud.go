@@ -95,6 +95,7 @@ type Boot struct {
 	Platform  api.Platform
 	Images    string
 	Downloads []ignition.Download
+	Copies    map[string]string
 	Registry  string
 }
 

@@ -2,12 +2,16 @@ package components
 
 import (
 	"fmt"
+	"maps"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 )
 
 // TypePrefix begins the types of devctl's component resources, and no others.
 const TypePrefix = "devctl:index:"
+
+// ClusterType is the type of the component that has all others.
+const ClusterType = TypePrefix + "Cluster"
 
 // NetworkComponent is a network with its firewall, as a component resource.
 type NetworkComponent struct {
@@ -69,6 +73,7 @@ type (
 )
 
 // RegisterComponent registers c with the type TypePrefix+kind. It then calls children with a context for Child.
+// If c has the method SavedOutputs, the state gets its result.
 func RegisterComponent(ctx *pulumi.Context, kind, name string, c pulumi.ComponentResource, children pulumi.RunFunc,
 	opts ...pulumi.ResourceOption) error {
 	// The options only tell Protect(false) from no option if it overrides an earlier one.
@@ -88,7 +93,11 @@ func RegisterComponent(ctx *pulumi.Context, kind, name string, c pulumi.Componen
 		return err
 	}
 
-	if err := ctx.RegisterResourceOutputs(c, pulumi.Map{}); err != nil {
+	outputs := pulumi.Map{}
+	if saver, saves := c.(interface{ SavedOutputs() pulumi.Map }); saves {
+		maps.Copy(outputs, saver.SavedOutputs())
+	}
+	if err := ctx.RegisterResourceOutputs(c, outputs); err != nil {
 		return fmt.Errorf("complete %s %s: %w", kind, name, err)
 	}
 	return nil

@@ -43,6 +43,8 @@ type RoleConfig struct {
 	Machine   string
 	Images    string     // URL of the folder with image archives, see api.ImageArchive
 	Downloads []Download // files that the machine downloads; must include api.Daemon
+	// Copies are the URLs of unpacked copies of what snippets download, by Remote.Hash. A machine may reach nothing else.
+	Copies map[string]string
 	// Registry is the URL of the folder where machines find what a config cannot contain, without a slash at the end.
 	// See the names in package api. It starts with s3:// on AWS and https:// on DigitalOcean.
 	Registry string
@@ -94,7 +96,7 @@ func Role(c RoleConfig) (Rendered, error) {
 	if len(c.Snippets) == 0 {
 		out, err = render(title, own)
 	} else {
-		out, err = renderWithSnippets(title, own, c.Snippets)
+		out, err = renderWithSnippets(title, own, c)
 	}
 	if err != nil {
 		return Rendered{}, fmt.Errorf("render role %s: %w", c.Role, err)

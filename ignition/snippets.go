@@ -29,7 +29,7 @@ func CheckSnippets(snippets []Snippet) error {
 	return err
 }
 
-// mergeSnippets merges snippets by Ignition's rules: for the same path or unit, the fields of a later one win.
+// mergeSnippets merges snippets in their order, and checks the result.
 func mergeSnippets(snippets []Snippet) (types.Config, error) {
 	merged := types.Config{Ignition: types.Ignition{Version: types.MaxVersion.String()}}
 	for _, snippet := range snippets {
@@ -40,7 +40,7 @@ func mergeSnippets(snippets []Snippet) (types.Config, error) {
 		if err != nil {
 			return types.Config{}, fmt.Errorf("read snippet %s: %w", snippet.Name, err)
 		}
-		merged = v33.Merge(merged, parsed)
+		merged = overlay(merged, parsed)
 	}
 
 	text, err := encode(merged)
@@ -54,15 +54,42 @@ func mergeSnippets(snippets []Snippet) (types.Config, error) {
 	if _, err := parse(text); err != nil {
 		return types.Config{}, fmt.Errorf("the snippets contradict each other: %w", err)
 	}
+	for _, file := range merged.Storage.Files {
+		if err := CheckInline(file); err != nil {
+			return types.Config{}, fmt.Errorf("the snippets contradict each other in %s: %w", file.Path, err)
+		}
+	}
 	return merged, nil
 }
 
+// overlay follows Ignition's rules: for the same path or unit, the fields of the later config win. But new contents
+// inherit neither the hash nor the compression of those that they replace.
+func overlay(earlier, later types.Config) types.Config {
+	replaced := map[string]bool{}
+	for _, file := range later.Storage.Files {
+		replaced[file.Path] = file.Contents.Source != nil
+	}
+
+	for i, file := range earlier.Storage.Files {
+		if !replaced[file.Path] {
+			continue
+		}
+		contents := &earlier.Storage.Files[i].Contents
+		contents.Verification = types.Verification{}
+		if util.NotEmpty(contents.Compression) { // an empty one stays, because each changed byte replaces machines
+			contents.Compression = nil
+		}
+	}
+	return v33.Merge(earlier, later)
+}
+
 // renderWithSnippets is render for a config that also gets the snippets, and the unit that checks theirs.
-func renderWithSnippets(comment string, own config, snippets []Snippet) (Rendered, error) {
-	added, err := mergeSnippets(snippets)
+func renderWithSnippets(comment string, own config, c RoleConfig) (Rendered, error) {
+	added, err := mergeSnippets(c.Snippets)
 	if err != nil {
 		return Rendered{}, err
 	}
+	useCopies(added, c.Copies)
 
 	if checked := unitsToCheck(added); len(checked) > 0 {
 		own.addFiles(newFile(units.SnippetUnitsFile, 0o644, strings.Join(checked, "\n")+"\n"))
@@ -77,7 +104,7 @@ func renderWithSnippets(comment string, own config, snippets []Snippet) (Rendere
 	if err != nil {
 		return Rendered{}, err
 	}
-	out.Ignition, err = encode(v33.Merge(base, added))
+	out.Ignition, err = encode(overlay(base, added))
 	if err != nil {
 		return Rendered{}, err
 	}

@@ -102,3 +102,45 @@ func TestLargeSnippetStaysOutOfUserData(t *testing.T) {
 		t.Errorf("the user data is %s with %d bytes of room: %v", data.Form, data.Room, err)
 	}
 }
+
+func contentsSnippet(contents string) Snippet {
+	return snippetOf(`"storage": {"files": [{"path": "/opt/agent", "contents": ` + contents + `}]}`)
+}
+
+func TestContentsOfSnippets(t *testing.T) {
+	t.Parallel()
+	hash := fmt.Sprintf("sha256-%x", sha256.Sum256([]byte("agent")))
+	verification := `"verification":{"hash":"` + hash + `"}`
+	download := contentsSnippet(`{"source": "http://example.com/agent.gz", "compression": "gzip", ` + verification + `}`)
+	inline := contentsSnippet(`{"source": "data:,other"}`)
+
+	for name, tc := range map[string]struct {
+		snippets []Snippet
+		remotes  int
+		want     string // in the config, or in the error
+	}{
+		"a download comes from the bucket": {
+			snippets: []Snippet{download}, remotes: 1, want: `"contents":{"source":"s3://bucket/copy",` + verification + `}`,
+		},
+		"later contents replace all of it": {snippets: []Snippet{download, inline}, want: `"contents":{"source":"data:,other"}`},
+		"compression for plain text": {
+			snippets: []Snippet{inline, contentsSnippet(`{"compression": "gzip"}`)}, want: "in /opt/agent: decode a data URL",
+		},
+		"a wrong hash": {
+			snippets: []Snippet{contentsSnippet(`{"source": "data:,other", ` + verification + `}`)}, want: "but verification.hash is",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := cloudConfig(facts.AWS, api.RoleData)
+			c.Snippets = tc.snippets
+			c.Copies = map[string]string{hash: "s3://bucket/copy"}
+			role, err := Role(c)
+			if got := fmt.Sprint(string(role.Ignition), err); !strings.Contains(got, tc.want) {
+				t.Errorf("want %s in %s", tc.want, got)
+			}
+			if remotes, _ := Remotes(tc.snippets); len(remotes) != tc.remotes {
+				t.Errorf("the downloads are %v", remotes)
+			}
+		})
+	}
+}

@@ -79,6 +79,15 @@ func (s *Spec) snippetsOf(role api.Role) (snippets []ignition.Snippet) {
 	return snippets
 }
 
+// SnippetDownloads returns the files that the snippets of the stack's nodes download.
+func (s *Spec) SnippetDownloads() (all []ignition.Remote) {
+	for _, role := range s.rolesWithNodes() {
+		found, _ := ignition.Remotes(s.snippetsOf(role)) // ignition.Role reports the error
+		all = append(all, found...)
+	}
+	return all
+}
+
 // ReadSnippets reads the files of devctl:butane. Project.Load calls it. Every error is a *SpecError with all problems.
 func (s *Spec) ReadSnippets() error {
 	s.source.snippets = map[string]ignition.Snippet{}

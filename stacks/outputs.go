@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
@@ -257,6 +258,9 @@ func (b *builder) describeArtifacts(outputs pulumi.Map) {
 	if b.Spec.Build != "" {
 		outputs["build"] = pulumi.String(b.Spec.Build)
 	}
+	if b.Provisioned != "" {
+		outputs["provisioned"] = pulumi.String(b.Provisioned)
+	}
 }
 
 // whenKnown calls made as soon as the outputs are known, long before the machines are ready.
@@ -279,7 +283,12 @@ func DecodeOutputs(values map[string]any) (*Outputs, error) {
 		return nil, fmt.Errorf("encode stack outputs: %w", err)
 	}
 	var o Outputs
-	if err := json.Unmarshal(data, &o); err != nil {
+	err = json.Unmarshal(data, &o)
+	if wrong, found := errors.AsType[*json.UnmarshalTypeError](err); found {
+		name, _, _ := strings.Cut(wrong.Field, ".")
+		return nil, fmt.Errorf("the stack's output %q is not devctl's: if your program exports it, choose another name", name)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("decode stack outputs: %w", err)
 	}
 

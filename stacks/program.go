@@ -3,6 +3,7 @@ package stacks
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
@@ -22,8 +23,8 @@ import (
 func Program(s *Spec, cloud components.Cloud, etcdImage string, made func(*Outputs)) pulumi.RunFunc {
 	return func(ctx *pulumi.Context) error {
 		args := ClusterArgs{Spec: s, Cloud: cloud, EtcdImage: etcdImage}
-		c, err := newCluster(ctx, ClusterName, args, pulumi.Protect(false))
-		if err != nil {
+		c := &Cluster{}
+		if err := c.register(ctx, ClusterName, args, pulumi.Protect(false)); err != nil {
 			return err
 		}
 
@@ -38,11 +39,13 @@ func Program(s *Spec, cloud components.Cloud, etcdImage string, made func(*Outpu
 // ClusterName is the name of the Cluster in devctl's own program.
 const ClusterName = "cluster"
 
-// ClusterArgs describe a cluster. All fields are required.
+// ClusterArgs describe a cluster. All fields but Provisioned are required.
 type ClusterArgs struct {
 	Spec      *Spec
 	Cloud     components.Cloud
 	EtcdImage string // reference of etcd's image on main nodes
+	// Provisioned becomes Outputs.Provisioned.
+	Provisioned string
 }
 
 // Cluster is a component resource with everything that a spec describes: secrets, network, artifacts, endpoint and
@@ -54,6 +57,17 @@ type Cluster struct {
 	Endpoint *components.EndpointComponent
 	Groups   map[api.Role]*components.NodeGroupComponent // without roles that have no nodes
 	Outputs  pulumi.Map                                  // they are exported; DecodeOutputs reads their values
+
+	inOwnProgram bool
+}
+
+// SavedOutputs returns the outputs of the component itself. devctl prefers them to the stack's, which the exports of a
+// team's own program can replace.
+func (c *Cluster) SavedOutputs() pulumi.Map {
+	if c.inOwnProgram {
+		return c.Outputs
+	}
+	return nil
 }
 
 // NewCluster creates a cluster on a Cloud that you have configured, and exports its outputs. Most programs call
@@ -73,7 +87,11 @@ func NewCluster(ctx *pulumi.Context, name string, args ClusterArgs, opts ...pulu
 			"give each cluster its own Pulumi stack", name, outputCACert)
 	}
 
-	return newCluster(ctx, name, args, opts...)
+	c := &Cluster{inOwnProgram: true}
+	if err := c.register(ctx, name, args, opts...); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 // lacking returns what a cluster needs, and a spec that was only loaded does not know. It is empty if there is nothing.
@@ -88,17 +106,21 @@ func (s *Spec) lacking() string {
 	return ""
 }
 
-func newCluster(ctx *pulumi.Context, name string, args ClusterArgs, opts ...pulumi.ResourceOption) (*Cluster, error) {
-	c := &Cluster{Groups: map[api.Role]*components.NodeGroupComponent{}}
+// register registers the cluster, and exports the outputs whose names the program has not taken.
+func (c *Cluster) register(ctx *pulumi.Context, name string, args ClusterArgs, opts ...pulumi.ResourceOption) error {
+	c.Groups = map[api.Role]*components.NodeGroupComponent{}
 	b := &builder{ClusterArgs: args, cluster: c, secrets: pulumi.StringMap{}, configs: pulumi.StringMap{}}
 	if err := components.RegisterComponent(ctx, "Cluster", name, c, b.register, opts...); err != nil {
-		return nil, err
+		return err
 	}
 
+	taken := ctx.GetCurrentExportMap()
 	for name, value := range c.Outputs {
-		ctx.Export(name, value)
+		if taken[name] == nil {
+			ctx.Export(name, value)
+		}
 	}
-	return c, nil
+	return nil
 }
 
 // builder registers the parts of a cluster, and keeps what later parts and the outputs need.
@@ -129,10 +151,7 @@ func (b *builder) register(ctx *pulumi.Context) error {
 		return fmt.Errorf("endpoint of stack %q: %w", s.Stack, err)
 	}
 
-	for _, role := range api.Roles() {
-		if role == api.RoleData && s.Nodes.Data.Count == 0 || role == api.RoleWorker && s.MainsWork() {
-			continue
-		}
+	for _, role := range s.rolesWithNodes() {
 		if err := b.addGroup(ctx, role); err != nil {
 			return fmt.Errorf("%s nodes of stack %q: %w", role, s.Stack, err)
 		}
@@ -147,6 +166,12 @@ func (b *builder) register(ctx *pulumi.Context) error {
 
 	b.cluster.Outputs = b.outputs()
 	return b.cluster.addRecords(ctx, s, b.Cloud)
+}
+
+func (s *Spec) rolesWithNodes() []api.Role {
+	return slices.DeleteFunc(slices.Clone(api.Roles()), func(role api.Role) bool {
+		return role == api.RoleData && s.Nodes.Data.Count == 0 || role == api.RoleWorker && s.MainsWork()
+	})
 }
 
 // addSecrets registers the certificate authority and the passwords.
@@ -312,7 +337,7 @@ func (s *Spec) RoleConfig(role api.Role, etcdImage string, boot components.Boot)
 	return ignition.RoleConfig{
 		Stack: s.Stack, Role: role, Platform: boot.Platform, Mains: s.Mains(), EtcdImage: etcdImage, SSHKeys: s.SSHKeys,
 		Images: boot.Images, Downloads: boot.Downloads, Registry: boot.Registry, Machine: machine,
-		Works: role == api.RoleMain && s.MainsWork(), Snippets: s.snippetsOf(role),
+		Works: role == api.RoleMain && s.MainsWork(), Snippets: s.snippetsOf(role), Copies: boot.Copies,
 	}
 }
 

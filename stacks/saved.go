@@ -39,14 +39,23 @@ func ReadSaved(ctx *pulumi.Context) (saved Saved, err error) {
 		return Saved{}, err
 	}
 
+	hasCluster := false
 	for key, value := range resources {
 		urn := resource.URN(key)
+		hasCluster = hasCluster || urn.Type().Package() == "devctl"
 		if !strings.Contains(key, components.TypePrefix) && urn.Name() != EtcdDisk { // an adopted disk has no parent
 			continue
 		}
 		described, _ := value.(map[string]any)
 		outputs, _ := described["outputs"].(map[string]any)
 		saved.Resources = append(saved.Resources, SavedResource{Type: string(urn.Type()), Name: urn.Name(), Outputs: outputs})
+		if urn.Type() == components.ClusterType && len(outputs) > 0 { // see Cluster.SavedOutputs
+			saved.Outputs = outputs
+		}
+	}
+
+	if !hasCluster { // the outputs are those of a program that gets its cluster now
+		return Saved{}, nil
 	}
 	return saved, nil
 }

@@ -95,6 +95,14 @@ func (s stores) Exists(ctx context.Context, at bundle.Location) (bool, error) {
 	return s[arch.AMD64].Exists(ctx, at) // it only asks the bucket
 }
 
+func (s stores) PutFile(ctx context.Context, at bundle.Location, fill func(io.Writer) error) error {
+	return s.of(at).PutFile(ctx, at, fill)
+}
+
+func (s stores) DeleteFile(ctx context.Context, at bundle.Location) error {
+	return s.of(at).DeleteFile(ctx, at)
+}
+
 // setsByImage has the set that an image is built from, by its reference.
 type setsByImage map[string]*images.Set
 

@@ -3,6 +3,7 @@ package aws
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/pulumi/pulumi-aws/sdk/v6/go/aws/ec2"
@@ -50,7 +51,14 @@ func (c *Cloud) Artifacts(ctx *pulumi.Context, args components.ArtifactsArgs) (c
 	if err != nil {
 		return components.Artifacts{}, err
 	}
-	c.ready = append(append(c.ready, daemon), images...)
+
+	downloads, err := components.NewDownloads(ctx, components.DownloadArgs{
+		Platform: facts.AWS, Region: c.options.Region, Bucket: c.bucket, Remotes: c.options.Downloads,
+	}, pulumi.DependsOn(guards), pulumi.DeletedWith(c.store))
+	if err != nil {
+		return components.Artifacts{}, err
+	}
+	c.ready = slices.Concat(c.ready, []pulumi.Resource{daemon}, images, downloads)
 
 	name := imageName(c.options.Release, c.options.Architecture)
 	image, err := c.image(ctx, name)

@@ -22,6 +22,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/components"
+	"devctl/ignition"
 )
 
 // Options are a stack's settings for AWS.
@@ -48,6 +49,8 @@ type Options struct {
 
 	Daemon components.Daemon
 	Images []string // references of the services' images
+	// Downloads are copied to the bucket. Machines fetch the other files of snippets from their servers.
+	Downloads []ignition.Remote
 	// RoleImages are the names of the images that each role may download. Nil means images.OfRole.
 	RoleImages map[api.Role][]string
 }
@@ -70,6 +73,7 @@ type Cloud struct {
 	out     pulumi.Resource     // the internet connection
 	s3      pulumi.StringOutput // ID of the list with S3's addresses in the region
 	bucket  pulumi.StringOutput
+	store   pulumi.Resource   // the bucket
 	guards  []pulumi.Resource // must exist before the first object in the bucket
 	// ready must exist before the first machine boots. Ignition retries if a server does not respond, but not if access
 	// is denied.
@@ -86,7 +90,7 @@ func New(o Options) *Cloud {
 // Boot returns what machines download from the bucket.
 func (c *Cloud) Boot() components.Boot {
 	url := facts.Of(facts.AWS).BucketURL(c.options.Region, c.options.Bucket)
-	return components.BucketBoot(facts.AWS, url, c.options.CIDR, c.options.Daemon)
+	return components.BucketBoot(facts.AWS, url, c.options.CIDR, c.options.Daemon, c.options.Downloads)
 }
 
 // child returns the options that every resource needs.

@@ -296,7 +296,7 @@ func TestOutputs(t *testing.T) {
 		CACert:      "PEM of ca.crt", AdminCert: "PEM of admin.crt", AdminKey: "PEM of admin.key",
 		Secrets: map[string]string{}, ServiceKey: "a password", EndpointID: "eipalloc-endpoint", StatsURL: "https://public address of endpoint:7020/stats",
 		Endpoint: stacks.EndpointOutput{Address: "public address of endpoint", Port: 7010, Username: "app", TLS: api.TLSRequired},
-		Images:   map[string]string{"fedora-coreos-44.20261023.3.1-x86_64": "ami-1"},
+		Images:   map[string]string{"fedora-coreos-45.20261201.3.2-x86_64": "ami-1"},
 		Nodes: map[string]string{"main-1": "10.10.0.11", "main-2": "10.10.32.12", "main-3": "10.10.64.13",
 			"data-1": "10.10.0.101", "data-2": "10.10.32.102", "data-3": "10.10.64.103"},
 		Zones: map[string]string{"eu-central-1a": "10.10.0.0/19", "eu-central-1b": "10.10.32.0/19", "eu-central-1c": "10.10.64.0/19"},
@@ -321,7 +321,7 @@ func TestOutputs(t *testing.T) {
 func TestAsksForOneImage(t *testing.T) {
 	t.Parallel()
 	r, _ := register(t, loadSpec(t, nil))
-	want := []string{`aws:ec2/getAmi:getAmi {"filters":[{"name":"name","values":["fedora-coreos-44.20261023.3.1-x86_64"]}],` +
+	want := []string{`aws:ec2/getAmi:getAmi {"filters":[{"name":"name","values":["fedora-coreos-45.20261201.3.2-x86_64"]}],` +
 		`"includeDeprecated":true,"owners":["125523088429"]}`}
 	if diff := cmp.Diff(want, r.invokes); diff != "" {
 		t.Errorf("questions (-want +got):\n%s", diff)

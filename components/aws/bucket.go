@@ -27,6 +27,7 @@ func (c *Cloud) newBucket(ctx *pulumi.Context, stack string) (guards []pulumi.Re
 		return nil, fmt.Errorf("register the bucket: %w", err)
 	}
 	c.bucket = bucket.Bucket
+	c.store = bucket
 
 	access, err := c.closeBucket(ctx)
 	if err != nil {

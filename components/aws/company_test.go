@@ -46,7 +46,7 @@ func TestARM(t *testing.T) {
 	t.Parallel()
 	r, _ := register(t, loadSpec(t, func(s *stacks.Spec) { s.Architecture = "arm64" }))
 
-	if asked := fmt.Sprint(r.invokes); !strings.Contains(asked, `"fedora-coreos-44.20261023.3.1-aarch64"`) {
+	if asked := fmt.Sprint(r.invokes); !strings.Contains(asked, `"fedora-coreos-45.20261201.3.2-aarch64"`) {
 		t.Errorf("the lookup is %s", asked)
 	}
 	if got := r.resources["Bundle haproxy"].Inputs["architecture"]; got != "arm64" {

@@ -18,6 +18,7 @@ import (
 	"devctl/api"
 	"devctl/api/facts"
 	"devctl/components"
+	"devctl/ignition"
 )
 
 // Options are a stack's settings for DigitalOcean.
@@ -36,6 +37,8 @@ type Options struct {
 
 	Daemon components.Daemon
 	Images []string // references of the services' images
+	// Downloads are copied to the bucket. Machines fetch the other files of snippets from their servers.
+	Downloads []ignition.Remote
 
 	// Keep reports whether this run must not replace a main or data node, although its configuration has changed. Nil
 	// means none. The nodes of a role must not be replaced together, so allowing one by name keeps the others.
@@ -67,7 +70,7 @@ func New(o Options) *Cloud { return &Cloud{options: o, templates: pulumi.Map{}} 
 
 // Boot returns what machines download from the bucket.
 func (c *Cloud) Boot() components.Boot {
-	return components.BucketBoot(facts.DigitalOcean, c.bucketURL(), c.options.CIDR, c.options.Daemon)
+	return components.BucketBoot(facts.DigitalOcean, c.bucketURL(), c.options.CIDR, c.options.Daemon, c.options.Downloads)
 }
 
 // ProviderVersion is the version of the provider's SDK and plugin. Package internal/engine/fakeprovider has a part of its schema.

@@ -111,7 +111,7 @@ func (c *Cloud) newBucket(ctx *pulumi.Context, stack string) (err error) {
 	return err
 }
 
-// uploadPrograms registers the daemon and devctl's images in the bucket.
+// uploadPrograms registers the daemon, devctl's images and the downloads of snippets in the bucket.
 func (c *Cloud) uploadPrograms(ctx *pulumi.Context) error {
 	// The resource's name also contains the hash. The local path differs between machines, which is not a reason to
 	// upload the file again.
@@ -129,7 +129,15 @@ func (c *Cloud) uploadPrograms(ctx *pulumi.Context) error {
 	images, err := components.NewBundles(ctx, components.BundleArgs{
 		Platform: facts.DigitalOcean, Region: c.options.Region, Bucket: c.bucket.Name, Images: c.options.Images,
 	})
+	if err != nil {
+		return err
+	}
 	c.ready = append(c.ready, images...)
+
+	downloads, err := components.NewDownloads(ctx, components.DownloadArgs{
+		Platform: facts.DigitalOcean, Region: c.options.Region, Bucket: c.bucket.Name, Remotes: c.options.Downloads,
+	}, pulumi.DeletedWith(c.bucket))
+	c.ready = append(c.ready, downloads...)
 	return err
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/coreos/vcontext/tree"
 
 	"devctl/api"
+	"devctl/ignition"
 	"devctl/internal/kinds"
 	"devctl/units"
 )
@@ -129,6 +130,8 @@ func (c *checker) checkFile(at path.ContextPath, file base.File) {
 	}
 }
 
+var hashPattern = regexp.MustCompile(`^\w+-[0-9a-fA-F]+$`) // Butane checks the function and the length
+
 // checkDownload only allows downloads that give each node the same file, and need no credentials.
 func (c *checker) checkDownload(at path.ContextPath, resource base.Resource) {
 	if len(resource.HTTPHeaders) > 0 {
@@ -148,6 +151,8 @@ func (c *checker) checkDownload(at path.ContextPath, resource base.Resource) {
 	case resource.Verification.Hash == nil:
 		c.refuse(at.Append("source"), "needs verification.hash, so that every node gets the same file: "+
 			"write sha256- and the output of sha256sum")
+	case !hashPattern.MatchString(*resource.Verification.Hash):
+		c.refuse(at.Append("verification", "hash"), "must be sha256- or sha512-, and hexadecimal digits")
 	}
 }
 
@@ -224,6 +229,9 @@ func (c *checker) checkTranslated(storage types.Storage, source fcos.Config) {
 	for i, file := range storage.Files {
 		if file.Contents.Source == nil && len(file.Append) == 0 && !c.coreOS {
 			c.refuse(top.Append("storage", "files", i), `has no contents: for an empty file, add contents: {inline: ""}`)
+		}
+		if err := ignition.CheckInline(file); err != nil {
+			c.refuse(top.Append("storage", "files", i), "would stop the boot: %v", err)
 		}
 	}
 }

@@ -162,6 +162,9 @@ func TestRefusedEverywhere(t *testing.T) {
 		{from("source: 'https://example.com/a'"), "needs verification.hash"},
 		{from("source: 'https://me:pw@example.com/a'"), "snippets are not secret"},
 		{from("source: 's3://bucket/a'"), "must start with https://"},
+		{from("source: 'https://example.com/a', verification: {hash: sha256-" + strings.Repeat("/", 64) + "}"), "hexadecimal digits"},
+		{from("source: 'data:,plain', compression: gzip"), "5 storage.files[0]: would stop the boot"},
+		{from("inline: x, verification: {hash: sha256-" + strings.Repeat("0", 64) + "}"), "5 storage.files[0]: would stop the boot"},
 
 		{unit("name: devctl-agent.service, dropins: [{name: a.conf}]"), `5 systemd.units[0].name: is "devctl-agent.service"`},
 		{unit("name: etcd.service, mask: true"), reserved},

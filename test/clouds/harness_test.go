@@ -5,6 +5,7 @@ package clouds
 import (
 	"context"
 	"flag"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -138,6 +139,7 @@ func (s *stack) spec(v setting) *stacks.Spec {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	check(s.t, spec.ReadSnippets())
 	spec.Published, spec.Authority, spec.Records = v.published, v.authority, v.records
 	for _, host := range v.hosts {
 		spec.Composed = append(spec.Composed, api.Service{Name: "web", Sites: []api.Site{{Host: host, Port: 80}}})
@@ -406,8 +408,9 @@ func shortType(token string) string { return token[strings.LastIndex(token, ":")
 
 // shelf stores image bundles instead of the clouds' buckets.
 type shelf struct {
-	mu   sync.Mutex
-	held map[bundle.Location]bool
+	mu    sync.Mutex
+	held  map[bundle.Location]bool
+	files []string // the content of each PutFile
 }
 
 // Check accepts each image.
@@ -426,4 +429,26 @@ func (s *shelf) Exists(_ context.Context, at bundle.Location) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.held[at], nil
+}
+
+// PutFile records a file, and its content.
+func (s *shelf) PutFile(_ context.Context, at bundle.Location, fill func(io.Writer) error) error {
+	var content strings.Builder
+	if err := fill(&content); err != nil {
+		return err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held[at] = true
+	s.files = append(s.files, content.String())
+	return nil
+}
+
+// DeleteFile forgets a file.
+func (s *shelf) DeleteFile(_ context.Context, at bundle.Location) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.held, at)
+	return nil
 }

@@ -65,6 +65,7 @@ func newAWS(spec *stacks.Spec, daemon components.Daemon, set *images.Set, _ func
 
 		Daemon:     daemon,
 		Images:     set.Refs(),
+		Downloads:  spec.SnippetDownloads(),
 		RoleImages: spec.RoleImages(),
 	})
 }
@@ -74,8 +75,9 @@ func newDigitalOcean(spec *stacks.Spec, daemon components.Daemon, set *images.Se
 	return digitalocean.New(digitalocean.Options{
 		Region: do.Region, CIDR: spec.Network.CIDR, Bucket: do.Bucket, Project: do.Project, SSHKeys: spec.SSHKeys,
 		ImageURL: do.CoreOS.URL, ImageID: do.CoreOS.ImageID, HostedZone: do.HostedZone, Backups: spec.Backups.Bucket,
-		Daemon: daemon,
-		Images: set.On(facts.Of(spec.Provider)).Refs(),
-		Keep:   keep,
+		Daemon:    daemon,
+		Images:    set.On(facts.Of(spec.Provider)).Refs(),
+		Downloads: spec.SnippetDownloads(),
+		Keep:      keep,
 	})
 }

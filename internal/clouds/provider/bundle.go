@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"io"
 
 	"github.com/pulumi/pulumi-go-provider/infer"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/tokens"
@@ -16,6 +17,9 @@ type Bundles interface {
 	Check(ctx context.Context, at bundle.Location, image string) error
 	Upload(ctx context.Context, at bundle.Location, image string, log func(string)) error
 	Exists(ctx context.Context, at bundle.Location) (bool, error)
+	// PutFile stores a file that machines download, unless it exists. fill writes its content.
+	PutFile(ctx context.Context, at bundle.Location, fill func(io.Writer) error) error
+	DeleteFile(ctx context.Context, at bundle.Location) error
 }
 
 var (

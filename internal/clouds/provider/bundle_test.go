@@ -22,6 +22,8 @@ import (
 
 // shelf simulates buckets and records the calls.
 type shelf struct {
+	provider.Paper // for files
+
 	mu   sync.Mutex
 	here map[string]bool // by platform and location
 	done []string

@@ -3,6 +3,7 @@ package provider
 import (
 	"context"
 	"errors"
+	"io"
 
 	"devctl/api"
 	"devctl/images"
@@ -78,6 +79,12 @@ func (Paper) Check(context.Context, bundle.Location, string) error { return nil 
 
 // Upload does nothing.
 func (Paper) Upload(context.Context, bundle.Location, string, func(string)) error { return nil }
+
+// PutFile does nothing.
+func (Paper) PutFile(context.Context, bundle.Location, func(io.Writer) error) error { return nil }
+
+// DeleteFile does nothing.
+func (Paper) DeleteFile(context.Context, bundle.Location) error { return nil }
 
 // Exists always fails, because Paper has no resources.
 func (Paper) Exists(context.Context, bundle.Location) (bool, error) { return false, errPaper }

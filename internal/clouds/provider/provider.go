@@ -1,6 +1,6 @@
 // Package provider is devctl's own Pulumi provider, served in this process. Module pki has certificates and passwords
 // for all clouds. Module local has the networks, images and node groups of local stacks. Modules aws and digitalocean
-// have the image bundles in cloud buckets.
+// have the image bundles and the downloads of snippets in cloud buckets.
 //
 // This package only handles inputs, state and differences. The packages pki, localcloud and bundle do the work.
 package provider
@@ -32,7 +32,7 @@ type Options struct {
 	Cloud docker
 	// Images are the images that the resource Image provides.
 	Images *images.Set
-	// Bundles manage the Bundle resources in the clouds' modules. Without them, these resources do not exist.
+	// Bundles manage the resources in the clouds' modules. Without them, these resources do not exist.
 	Bundles Bundles
 	// Servers manage the resource of module servers. Without them, it does not exist.
 	Servers Servers
@@ -50,7 +50,8 @@ func New(o Options) (p.Provider, error) {
 	}
 	if o.Bundles != nil {
 		for _, cloud := range facts.Names() {
-			resources = append(resources, infer.Resource(&imageBundle{o.Bundles, api.Platform(cloud)}))
+			resources = append(resources, infer.Resource(&imageBundle{o.Bundles, api.Platform(cloud)}),
+				infer.Resource(&download{o.Bundles, api.Platform(cloud)}))
 		}
 	}
 	provider, err := infer.NewProviderBuilder().WithNamespace(Name).WithResources(resources...).Build()

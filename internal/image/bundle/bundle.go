@@ -137,8 +137,16 @@ func (s *Store) archive(ctx context.Context, image, architecture string, log fun
 	})
 }
 
-// put uploads an object. meter may be nil.
+// put uploads an archive. meter may be nil.
 func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, meter *layers.Meter) error {
+	header := http.Header{"Content-Type": {"application/gzip"}}
+	if facts.Of(at.Platform).Anonymous && strings.HasPrefix(at.Key, api.BucketImages+"/") {
+		header.Set("X-Amz-Acl", "public-read")
+	}
+	return s.putWith(ctx, at, header, archive, meter)
+}
+
+func (s *Store) putWith(ctx context.Context, at Location, header http.Header, archive io.ReaderAt, meter *layers.Meter) error {
 	client, err := s.Buckets(ctx, at.Platform, at.Region)
 	if err != nil {
 		return err
@@ -151,11 +159,7 @@ func (s *Store) put(ctx context.Context, at Location, archive io.ReaderAt, meter
 	ctx, cancel := context.WithTimeout(ctx, uploadTimeout*time.Duration(1+size>>30))
 	defer cancel()
 	sum := hex.EncodeToString(hash.Sum(nil))
-	// Machines compare the checksum with what they have fetched.
-	header := http.Header{"Content-Type": {"application/gzip"}, "X-Amz-Meta-Sha256": {sum}}
-	if facts.Of(at.Platform).Anonymous && strings.HasPrefix(at.Key, api.BucketImages+"/") {
-		header.Set("X-Amz-Acl", "public-read")
-	}
+	header.Set("X-Amz-Meta-Sha256", sum) // machines compare it with what they have fetched
 	if meter != nil {
 		archive = meter.Reading(archive)
 	}

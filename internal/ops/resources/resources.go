@@ -27,6 +27,7 @@ var types = func() map[string]driver.Type {
 		"Authority": {One: "certificate authority", Many: "certificate authorities", Group: driver.GroupSecrets},
 		"Password":  {One: "password", Many: "passwords", Group: driver.GroupSecrets},
 		"Bundle":    {One: "image bundle", Many: "image bundles", Group: driver.GroupArtifacts},
+		"Download":  {One: "download", Many: "downloads", Group: driver.GroupArtifacts},
 	}
 	for _, cloud := range facts.Names() {
 		maps.Copy(all, clouds.Driver(cloud).Types)
