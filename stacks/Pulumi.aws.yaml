@@ -6,7 +6,7 @@ config:
   devctl:aws:
     region: eu-central-1
     coreos:
-      release: 44.20261023.3.1         # of Fedora CoreOS; a new one replaces every machine
+      release: 45.20261201.3.2         # of Fedora CoreOS; a new one replaces every machine
     volumes:
       root: 16GiB                      # main nodes and workers
       data: 32GiB                      # data nodes, which store Redis' data

@@ -6,7 +6,7 @@ config:
   devctl:digitalocean:
     region: fra1               # one with Spaces
     coreos:                    # pinned, because a new release replaces machines
-      url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/44.20261023.3.1/x86_64/fedora-coreos-44.20261023.3.1-digitalocean.x86_64.qcow2.gz
+      url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/45.20261201.3.2/x86_64/fedora-coreos-45.20261201.3.2-digitalocean.x86_64.qcow2.gz
     # hostedZone: example.com  # a domain in your account; without it the endpoint only has an address
     # manageDroplets: true     # the controllers replace lost droplets; they need a token for that
   devctl:network:

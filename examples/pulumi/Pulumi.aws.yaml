@@ -7,7 +7,7 @@ config:
     backend: s3://example-state?region=eu-central-1   # yours: the same as Pulumi's
   devctl:aws:
     region: eu-central-1
-    coreos: {release: 44.20261023.3.1}
+    coreos: {release: 45.20261201.3.2}
   devctl:network:
     cidr: 10.10.0.0/16
     zones: [eu-central-1a, eu-central-1b]         # RDS needs two

@@ -28,7 +28,7 @@ func amazon(t *testing.T, spec *stacks.Spec, images []string) components.Cloud {
 		Region: spec.AWS.Region, CIDR: spec.Network.CIDR, Bucket: spec.AWS.Bucket, Release: spec.AWS.CoreOS.Release, HostedZone: spec.AWS.HostedZone,
 		RootGiB: int(spec.AWS.Volumes.Root / stacks.GiB), DataGiB: int(spec.AWS.Volumes.Data / stacks.GiB),
 		Daemon: components.Daemon{Path: daemon, SHA256: strings.Repeat("0", 64)},
-		Images: images,
+		Images: images, Downloads: spec.SnippetDownloads(),
 
 		Architecture: spec.Architecture, PermissionsBoundary: spec.AWS.PermissionsBoundary,
 		Tags: components.Tags(spec.AWS.Tags), ForeignTags: spec.ForeignTags,
@@ -36,7 +36,7 @@ func amazon(t *testing.T, spec *stacks.Spec, images []string) components.Cloud {
 }
 
 const (
-	release, nextRelease   = "44.20261023.3.1", "44.20261123.3.1"
+	release, nextRelease   = "45.20261201.3.2", "45.20261215.3.0"
 	ami, nextAMI           = "ami-0123456789abcdef0", "ami-0fedcba9876543210"
 	awsGroup               = "aws:autoscaling/group:Group"
 	awsEIP                 = "aws:ec2/eip:Eip"

@@ -173,7 +173,7 @@ func (p *ownProgram) refusals() {
 // release installs another Fedora CoreOS, with a setting that needs both tools.
 func (p *ownProgram) release() {
 	before := p.waitHealthy()
-	p.replace(exampleSpec, "44.20261023.3.1", "44.20261106.3.0", "config:\n", "config:\n  devctl:egress: {}\n")
+	p.replace(exampleSpec, "45.20261201.3.2", "45.20261215.3.0", "config:\n", "config:\n  devctl:egress: {}\n")
 	_, err := p.Try("deploy")
 	p.wantRefusal(err, "next: pulumi up")
 

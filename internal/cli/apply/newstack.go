@@ -31,7 +31,7 @@ func withNewestCoreOS(ctx context.Context, sess *session.Session, spec *stacks.S
 	}
 
 	age := fmt.Sprintf("the spec's release of Fedora CoreOS is %d days old", days)
-	newer, err := outdated.NewerCoreOS(ctx, spec, sess.Newest)
+	newer, err := outdated.NewerCoreOS(ctx, spec, sess.Newest, sess.Warnf)
 	if err != nil {
 		err = fmt.Errorf("nothing was changed: %s, and devctl cannot find a newer one: %w", age, err)
 		return nil, ops.WithNext(err, "write a newer one into "+key+", or keep this one with %s", "up --allow-old-coreos")
@@ -54,6 +54,6 @@ func withNewestCoreOS(ctx context.Context, sess *session.Session, spec *stacks.S
 	if err != nil {
 		return nil, err
 	}
-	sess.Say("Wrote the newest release of Fedora CoreOS to %s. Commit that file.", changed[0])
+	sess.Say("Wrote a newer release of Fedora CoreOS to %s. Commit that file.", changed[0])
 	return sess.Spec()
 }

@@ -55,6 +55,9 @@ func TestTheFirstUpdateTakesTheNewestCoreOS(t *testing.T) {
 		says, want string
 	}{
 		"a new stack": {says: "Commit that file", want: newest, prepare: func(*clitest.World) {}},
+		"an unchecked major release": {says: "only checked against 45", want: "45.20261201.3.2", prepare: func(w *clitest.World) {
+			w.Session.Newest = clitest.Releases{Fedora: updates.CoreOS{"aws": {"": "46.20270504.3.0"}}}
+		}},
 		"in CI": {code: 1, says: "outdated --update", want: old,
 			prepare: func(w *clitest.World) { w.Environ["CI"] = "true" }},
 		"without Fedora": {code: 1, says: "111 days old, and devctl cannot find a newer one", want: old,

@@ -170,7 +170,7 @@ func TestRegionOfTheProfile(t *testing.T) {
 
 func TestNewStacksGetTheNewestCoreOS(t *testing.T) {
 	t.Parallel()
-	const newest = "99.20991115.3.0"
+	const newest = "45.20991115.3.0"
 	fedora := updates.CoreOS{"aws": {"": newest}, "digitalocean": {"": newest}}
 	for _, args := range []string{"--from aws", "--from digitalocean", "--from aws --example"} {
 		w, _ := newApp(t)

@@ -139,7 +139,7 @@ func writeNewestCoreOS(ctx context.Context, sess *session.Session, stack string)
 		return err
 	}
 
-	release, err := outdated.NewerCoreOS(ctx, spec, sess.Newest)
+	release, err := outdated.NewerCoreOS(ctx, spec, sess.Newest, sess.Warnf)
 	if err != nil {
 		return err
 	}

@@ -51,10 +51,8 @@ type Found struct {
 // NewMajorRelease returns the first number of the newer Fedora CoreOS, or "" if that number stays.
 func (f Found) NewMajorRelease() string {
 	for _, p := range f.Outdated {
-		before, _, _ := strings.Cut(p.Old, ".")
-		after, _, _ := strings.Cut(p.New, ".")
-		if p.Image == OperatingSystem && before != after {
-			return after
+		if p.Image == OperatingSystem && majorOf(p.Old) != majorOf(p.New) {
+			return majorOf(p.New)
 		}
 	}
 	return ""
@@ -201,12 +199,31 @@ var coreOSRelease = regexp.MustCompile(`[0-9]{2}\.[0-9]{8}\.[0-9]+\.[0-9]+`)
 // lookupTimeout keeps a machine without the internet from waiting for a new stack's release.
 const lookupTimeout = 5 * time.Second
 
-// NewerCoreOS returns the newer value of Spec.CoreOS for a new stack, or "" if there is none.
-func NewerCoreOS(ctx context.Context, spec *stacks.Spec, newest Releases) (string, error) {
+// checkedCoreOS is a release from the last major release of Fedora CoreOS that devctl was checked against. The
+// examples have it too.
+const checkedCoreOS = "45.20261201.3.2"
+
+func majorOf(release string) string {
+	major, _, _ := strings.Cut(release, ".")
+	return major
+}
+
+// NewerCoreOS returns the newer value of Spec.CoreOS for a new stack, or "" if there is none. It takes no major release
+// after the checked one, unless the spec has it already. warn names such a release.
+func NewerCoreOS(ctx context.Context, spec *stacks.Spec, newest Releases, warn func(string, ...any)) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	value, _, err := Updates{Spec: spec, Newest: newest}.coreOS(ctx)
-	return value, err
+	value, p, err := Updates{Spec: spec, Newest: newest}.coreOS(ctx)
+	if err != nil || majorOf(p.New) <= max(majorOf(checkedCoreOS), majorOf(p.Old)) { // they have two digits
+		return value, err
+	}
+
+	warn("Fedora CoreOS %s is the current release, but this devctl was only checked against %s, which gets no more updates. "+
+		"Upgrade devctl, or try it with `devctl outdated --update -s %s`.", majorOf(p.New), majorOf(checkedCoreOS), spec.Stack)
+	if updates.Newest(p.Old, checkedCoreOS) == p.Old {
+		return "", nil
+	}
+	return strings.ReplaceAll(value, p.New, checkedCoreOS), nil
 }
 
 // coreOS returns the newer value of Spec.CoreOS and its releases, or nothing if there is none.

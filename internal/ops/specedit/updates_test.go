@@ -40,7 +40,7 @@ func TestUpdate(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, old := spec.CoreOS()
-		want := strings.ReplaceAll(old, "44.20261023.3.1", "44.20261123.3.1")
+		want := strings.ReplaceAll(old, "45.20261201.3.2", "45.20261215.3.0")
 		changed, err := specedit.Update(project, spec, packages, want)
 		if err != nil {
 			t.Fatal(err)
@@ -56,7 +56,7 @@ func TestUpdate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(strings.ReplaceAll(string(before), "44.20261023.3.1", "44.20261123.3.1"), string(after)); d != "" {
+		if d := cmp.Diff(strings.ReplaceAll(string(before), "45.20261201.3.2", "45.20261215.3.0"), string(after)); d != "" {
 			t.Errorf("%s: the spec has other changes:\n%s", provider, d)
 		}
 		if spec, err = project.Load("prod"); err != nil {
