@@ -41,13 +41,13 @@ func (StateBucket) ReadFolder(ctx context.Context, backend, folder string) (map[
 	return awsdriver.ReadStateFolder(ctx, backend, folder, key)
 }
 
-// IsEmpty reports whether a folder of a backend has no files.
-func (StateBucket) IsEmpty(ctx context.Context, backend, folder string) (bool, error) {
+// List returns the URLs of the files in a folder of a backend.
+func (StateBucket) List(ctx context.Context, backend, folder string) ([]string, error) {
 	key, err := stateKey(ctx, backend)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	return awsdriver.IsStateFolderEmpty(ctx, backend, folder, key)
+	return awsdriver.ListStateFolder(ctx, backend, folder, key)
 }
 
 // Delete deletes a file of a backend.
@@ -66,6 +66,15 @@ func PlanState(ctx context.Context, spec *stacks.Spec) ([]driver.Step, error) {
 		return nil, err
 	}
 	return awsdriver.PlanState(ctx, spec, key)
+}
+
+// Remnants returns what devctl has created for a stack on a cloud, and destroy leaves. It sends no request.
+func Remnants(spec *stacks.Spec) []driver.Remnant {
+	own := Driver(spec.Provider).Remnants
+	if own == nil {
+		return nil
+	}
+	return append(own(spec), awsdriver.StateRemnants(spec)...)
 }
 
 // stateKey returns the key for a backend, or nil if that uses the credentials for AWS.
@@ -92,5 +101,7 @@ func SignIn(ctx context.Context, spec *stacks.Spec, state stacks.State) ([]strin
 	return key.Environment(), nil
 }
 
-// ExplainStateError says what to do if Pulumi has found no credentials for a state. Other errors stay as they are.
-func ExplainStateError(err error) error { return awsdriver.ExplainStateError(err) }
+// ExplainStateError implements engine.Options.Explain.
+func ExplainStateError(ctx context.Context, backend string, err error) error {
+	return awsdriver.ExplainStateError(ctx, backend, err)
+}

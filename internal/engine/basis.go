@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
-
-	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 )
 
 // Basis is what a plan depends on apart from the program. It contains secrets in plain text: use it to compare, but
@@ -41,7 +39,7 @@ func (s *Stack) Basis(ctx context.Context, keyOutput string) (basis Basis, err e
 	}
 	state, err := s.plainState(ctx, stack)
 	if err != nil {
-		return basis, fmt.Errorf("read the state of stack %q: %w", s.options.Stack, plain(err))
+		return basis, fmt.Errorf("read the state of stack %q: %w", s.options.Stack, s.options.explain(ctx, plain(err)))
 	}
 	if err := basis.read(state.Deployment, keyOutput); err != nil {
 		return basis, fmt.Errorf("read the state of stack %q: %w", s.options.Stack, err)
@@ -54,7 +52,16 @@ func (b *Basis) read(deployment []byte, keyOutput string) error {
 	if err != nil {
 		return err
 	}
+	own, err := revealAll(outputsIn(resources))
+	if err != nil {
+		return err
+	}
+	b.Key, _ = own[keyOutput].Value.(string)
+
 	for _, r := range resources {
+		if structural(r.Type) {
+			continue
+		}
 		inputs, err := revealAll(r.Inputs)
 		if err != nil {
 			return err
@@ -63,13 +70,7 @@ func (b *Basis) read(deployment []byte, keyOutput string) error {
 		if err != nil {
 			return err
 		}
-		switch {
-		case r.Type == string(resource.RootStackType):
-			b.Key, _ = outputs[keyOutput].Value.(string)
-			continue
-		case structural(r.Type):
-			continue
-		}
+
 		found := BasisResource{URN: flat(r.URN), Type: r.Type, Name: urnName(r.URN), Replaced: r.Delete, Deleted: r.PendingReplacement, Properties: inputs}
 		for name, value := range outputs {
 			input, isInput := inputs[name]

@@ -10,6 +10,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/config"
+	"golang.org/x/crypto/argon2"
 
 	"devctl/internal/base/atomicfile"
 )
@@ -88,10 +90,15 @@ var errPassphrase = errors.New("the passphrase is wrong")
 
 // decrypter returns the key of a state with the given salt.
 func decrypter(ctx context.Context, salt string, o Options) (config.Crypter, error) {
-	parts := strings.SplitN(salt, ":", 3) // v1:SALT:TEXT; only the right key decrypts the text
+	parts := strings.SplitN(salt, ":", 3) // VERSION:SALT:TEXT; only the right key decrypts the text
 	if len(parts) != 3 {
 		return nil, errors.New("the state has no valid salt")
 	}
+	derive, known := derivations[parts[0]]
+	if !known {
+		return nil, fmt.Errorf("a newer Pulumi has encrypted the state, with a key of version %.10q: upgrade devctl", parts[0])
+	}
+
 	phrase, err := o.passphrase()
 	if err != nil {
 		return nil, err
@@ -100,7 +107,7 @@ func decrypter(ctx context.Context, salt string, o Options) (config.Crypter, err
 	if err != nil {
 		return nil, err
 	}
-	key, err := stateKey(phrase, raw, home(o.Home).key(o.Project, o.Stack))
+	key, err := stateKey(derive, phrase, raw, home(o.Home).key(o.Project, o.Stack))
 	if err != nil {
 		return nil, err
 	}
@@ -111,15 +118,32 @@ func decrypter(ctx context.Context, salt string, o Options) (config.Crypter, err
 	return crypter, nil
 }
 
-// keyRounds is how often Pulumi hashes a passphrase, to slow down guessing.
-const keyRounds = 1_000_000
+// derivation turns a passphrase into a key. It is slow, to slow down guessing.
+type derivation func(phrase string, salt []byte) ([]byte, error)
+
+// derivations are those of Pulumi, by the version in a salt. Pulumi reads v2 since 3.281.
+var derivations = map[string]derivation{"v1": deriveV1, "v2": deriveV2}
+
+func deriveV1(phrase string, salt []byte) ([]byte, error) {
+	const rounds = 1_000_000
+	return pbkdf2.Key(sha256.New, phrase, salt, rounds, config.SymmetricCrypterKeyBytes)
+}
+
+func deriveV2(phrase string, salt []byte) ([]byte, error) {
+	const (
+		passes    = 3
+		memoryKiB = 64 << 10
+		threads   = 4
+	)
+	return argon2.IDKey([]byte(phrase), salt, passes, memoryKiB, threads, config.SymmetricCrypterKeyBytes), nil
+}
 
 // generatedPhrase matches the passphrases that devctl generates. They have 128 random bits, so nobody can guess them.
 var generatedPhrase = regexp.MustCompile(`^[A-Z2-7]{26,}$`)
 
 // stateKey returns the key of a state's secrets. Deriving it takes longer than the rest of most commands. So it keeps the key of a
 // generated passphrase in the file cache, encrypted with that passphrase.
-func stateKey(phrase string, salt []byte, cache string) ([]byte, error) {
+func stateKey(derive derivation, phrase string, salt []byte, cache string) ([]byte, error) {
 	outer := sha256.Sum256([]byte(phrase))
 	block, err := aes.NewCipher(outer[:])
 	if err != nil {
@@ -133,7 +157,7 @@ func stateKey(phrase string, salt []byte, cache string) ([]byte, error) {
 	if key, err := box.Open(nil, nil, sealed, salt); err == nil {
 		return key, nil
 	}
-	key, err := pbkdf2.Key(sha256.New, phrase, salt, keyRounds, config.SymmetricCrypterKeyBytes)
+	key, err := derive(phrase, salt)
 	if err == nil && generatedPhrase.MatchString(phrase) && os.MkdirAll(filepath.Dir(cache), 0o700) == nil {
 		_ = atomicfile.Write(cache, box.Seal(nil, nil, key, salt), 0o600) // it only saves time
 	}

@@ -2,8 +2,10 @@ package engine
 
 import (
 	"crypto/rand"
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/config"
@@ -31,7 +33,7 @@ func TestStateKey(t *testing.T) {
 		{"another state", generated, "pepper", false, true},
 		{"the first state again", generated, "salt", true, true},
 	} {
-		key, err := stateKey(tc.phrase, []byte(tc.salt), cache)
+		key, err := stateKey(deriveV1, tc.phrase, []byte(tc.salt), cache)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -41,5 +43,22 @@ func TestStateKey(t *testing.T) {
 			t.Errorf("%s: opens the secret: %v, stores a key: %v", tc.name, opens, stores)
 		}
 		before = after
+	}
+}
+
+func TestVersionsOfSalts(t *testing.T) {
+	t.Parallel()
+	const rest = ":c2l4dGVlbiBieXRlcyBvaw==:v1:OqBrm8CfdWLVjkIj:IepE6UnelDaZcVYlg4ZGmI3ueCLmvQ==" // of the passphrase "of the team"
+	o := Options{Home: t.TempDir(), Passphrase: "of the team"}
+	if _, err := decrypter(t.Context(), "v2"+rest, o); err != nil {
+		t.Errorf("v2: %v", err)
+	}
+	if _, err := decrypter(t.Context(), "v3"+rest, o); err == nil || !strings.Contains(err.Error(), `version "v3"`) {
+		t.Errorf("v3: %v", err)
+	}
+
+	o.Passphrase = "another"
+	if _, err := decrypter(t.Context(), "v2"+rest, o); !errors.Is(err, errPassphrase) {
+		t.Errorf("v2 with another passphrase: %v", err)
 	}
 }

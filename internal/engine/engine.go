@@ -48,6 +48,8 @@ type Options struct {
 	Env []string
 	// SignIn returns Env for the backend that a stack had before. If it is nil, Env serves both.
 	SignIn func(context.Context, Options) ([]string, error)
+	// Explain adds what to do to an error from reading the state in a backend. It may be nil.
+	Explain func(ctx context.Context, backend string, err error) error
 
 	// Program is the program for Preview and Up. Other methods do not need it.
 	Program pulumi.RunFunc
@@ -86,6 +88,13 @@ type Stack struct {
 }
 
 func (o Options) secretsProvider() string { return cmp.Or(o.SecretsProvider, passphraseProvider) }
+
+func (o Options) explain(ctx context.Context, err error) error {
+	if o.Explain == nil {
+		return err
+	}
+	return o.Explain(ctx, o.Backend, err)
+}
 
 var validName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,99}$`)
 
@@ -190,6 +199,10 @@ func (s *Stack) workspace(ctx context.Context, create bool) (*auto.Stack, error)
 	if err := s.removeUnusable(ctx); err != nil {
 		return nil, err
 	}
+	if err := s.createSalt(ctx); err != nil {
+		return nil, fmt.Errorf("create the key of stack %q: %w", s.options.Stack, err)
+	}
+
 	// Only pulumi can get a key from another secrets provider.
 	if own, isFiles := s.backend.(files); isFiles && !s.Exists() && s.options.secretsProvider() == passphraseProvider {
 		if err := own.create(s.options.Stack, w.WorkDir()); err != nil {
@@ -244,6 +257,7 @@ func (s *Stack) Remove(ctx context.Context) error {
 		return fmt.Errorf("remove stack %q: %w", s.options.Stack, err)
 	}
 	s.backend.learn(false)
+	_ = s.pruneCopies(ctx, 0) // they describe resources that are gone; a failure only leaves files
 	if own, isFiles := s.backend.(files); isFiles {
 		if err := own.forgetLastGood(s.options.Stack); err != nil {
 			return err

@@ -12,7 +12,6 @@ import (
 
 const (
 	ownPackage  = "devctl:"
-	clusterType = components.TypePrefix + "Cluster"
 	clusterName = "cluster" // stacks.ClusterName
 )
 
@@ -29,7 +28,7 @@ func foreignIn(state []stateResource) func(stateResource) bool {
 	}
 
 	outside := func(r stateResource) bool {
-		inCluster := strings.HasPrefix(string(resource.URN(r.URN).QualifiedType()), clusterType+resource.URNTypeDelimiter)
+		inCluster := strings.HasPrefix(string(resource.URN(r.URN).QualifiedType()), components.ClusterType+resource.URNTypeDelimiter)
 		return !inCluster && r.SourcePosition != "" && !structural(r.Type) && !strings.HasPrefix(r.Type, ownPackage)
 	}
 	if slices.ContainsFunc(state, outside) {
@@ -39,7 +38,7 @@ func foreignIn(state []stateResource) func(stateResource) bool {
 	outputs := root(state).Outputs // none until an update is complete
 	otherOutputs := len(outputs) > 0 && outputs[version.StateOutput] == nil
 	otherCluster := slices.ContainsFunc(state, func(r stateResource) bool {
-		return r.Type == clusterType && (urnName(r.URN) != clusterName || r.URN != flat(r.URN))
+		return r.Type == components.ClusterType && (urnName(r.URN) != clusterName || r.URN != flat(r.URN))
 	})
 	all := otherCluster || otherOutputs && has(components.TypePrefix)
 	return func(stateResource) bool { return all }

@@ -107,6 +107,7 @@ func (h home) environment(o Options) []string {
 		passphrase,
 		// A machine that uses a stack for the first time reads from the state how the secrets are encrypted.
 		"PULUMI_FALLBACK_TO_STATE_SECRETS_MANAGER=true",
+		"PULUMI_DIY_BACKEND_DISABLE_CHECKPOINT_BACKUPS=true", // the history has the same copies
 		"PULUMI_SKIP_UPDATE_CHECK=true",
 		"PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION="+strconv.FormatBool(!o.Download || downloads.Off()),
 		"PULUMI_SKIP_CHECKPOINTS="+strconv.FormatBool(o.SaveOnce),

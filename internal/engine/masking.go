@@ -80,7 +80,7 @@ func (s *Stack) LastOutputs() (map[string]any, error) {
 		return nil, fmt.Errorf("read the last outputs of stack %q: %w", s.options.Stack, err)
 	}
 	outputs := map[string]any{}
-	for name, value := range root(resources).Outputs {
+	for name, value := range outputsIn(resources) {
 		if !sealed(value) {
 			outputs[name] = value
 		}

@@ -164,7 +164,7 @@ func (p Passphrase) crypter(salt []byte) (config.Crypter, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := stateKey(phrase, salt, filepath.Join(home(o.Home).stack(o.Project, o.Stack), "variables-key"))
+	key, err := stateKey(deriveV1, phrase, salt, filepath.Join(home(o.Home).stack(o.Project, o.Stack), "variables-key"))
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/config"
 	"go.yaml.in/yaml/v3"
@@ -78,7 +79,7 @@ func newKey(ctx context.Context, o Options) (key config.Crypter, salt string, er
 	}
 	raw := make([]byte, saltSize)
 	rand.Read(raw)
-	derived, err := stateKey(phrase, raw, home(o.Home).key(o.Project, o.Stack))
+	derived, err := stateKey(deriveV1, phrase, raw, home(o.Home).key(o.Project, o.Stack))
 	if err != nil {
 		return nil, "", err
 	}
@@ -86,6 +87,29 @@ func newKey(ctx context.Context, o Options) (key config.Crypter, salt string, er
 	key = config.NewSymmetricCrypter(derived)
 	proof, err := key.EncryptValue(ctx, "pulumi")
 	return key, "v1:" + base64.StdEncoding.EncodeToString(raw) + ":" + proof, err
+}
+
+// createSalt chooses the salt of a new stack with a passphrase. A later Pulumi would choose a version that the Pulumi
+// of a colleague may not read.
+func (s *Stack) createSalt(ctx context.Context) error {
+	o := s.options
+	path := filepath.Join(s.workDir, configName(o.Stack))
+	if _, err := os.Stat(path); err == nil || s.Exists() || s.imports || o.secretsProvider() != passphraseProvider {
+		return nil
+	}
+
+	_, salt, err := newKey(ctx, o)
+	if err != nil {
+		return err
+	}
+	text, err := yaml.Marshal(configFile{Salt: salt})
+	if err != nil {
+		return err
+	}
+	if err := atomicfile.Create(path, s.workDir, text, 0o600); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil // another process was faster
 }
 
 func reencrypted(ctx context.Context, ciphertext string, from, to config.Crypter) (string, error) {

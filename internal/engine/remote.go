@@ -25,9 +25,9 @@ const (
 type Bucket interface {
 	// ReadFolder returns the small files in a folder, by their URLs.
 	ReadFolder(ctx context.Context, backend, folder string) (map[string][]byte, error)
-	// IsEmpty reports whether a folder has no files.
-	IsEmpty(ctx context.Context, backend, folder string) (bool, error)
-	// Delete deletes the file with a URL from ReadFolder.
+	// List returns the URLs of the files in a folder.
+	List(ctx context.Context, backend, folder string) ([]string, error)
+	// Delete deletes the file with such a URL.
 	Delete(ctx context.Context, backend, url string) error
 }
 
@@ -106,8 +106,8 @@ func (s *Stack) isNewBucket(ctx context.Context) bool {
 
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
-	empty, err := s.options.Bucket.IsEmpty(ctx, s.options.Backend, ".pulumi/stacks")
-	return err == nil && empty
+	states, err := s.options.Bucket.List(ctx, s.options.Backend, ".pulumi/stacks")
+	return err == nil && len(states) == 0
 }
 
 // ErrNoBucket means that the bucket of a backend is missing.
@@ -131,7 +131,7 @@ func (s *Stack) peek(ctx context.Context) (state exportedState, found bool, err 
 		state, err = decodeState(data)
 	}
 	if err != nil {
-		return state, false, failed(err)
+		return state, false, failed(o.explain(ctx, err))
 	}
 	return state, true, nil
 }

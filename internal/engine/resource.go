@@ -46,6 +46,17 @@ func root(resources []stateResource) stateResource {
 	return found
 }
 
+// outputsIn returns devctl's outputs. The cluster of a team's own program has them too, because that program's exports
+// can replace those of the stack.
+func outputsIn(resources []stateResource) map[string]any {
+	for _, r := range resources {
+		if r.Type == components.ClusterType && !r.Delete && len(r.Outputs) > 0 {
+			return r.Outputs
+		}
+	}
+	return root(resources).Outputs
+}
+
 const providerPrefix = "pulumi:providers:"
 
 // structural reports whether a type only organizes the state: the stack, providers and components. Users do not see these.

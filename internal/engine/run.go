@@ -165,6 +165,13 @@ func (s *Stack) run(ctx context.Context, op string, each func(Event), call runFu
 	if err != nil {
 		return fail(s.failure(ctx, op, err, t, log.dir))
 	}
+
+	// Only a success prunes, so that a series of failures does not replace the last good copy.
+	if changesState {
+		if err := s.pruneCopies(ctx, keptCopies); err != nil {
+			fmt.Fprintln(log.engine, "warning:", err)
+		}
+	}
 	return fail(nil)
 }
 

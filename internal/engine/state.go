@@ -36,13 +36,13 @@ func (s *Stack) Outputs(ctx context.Context) (map[string]Output, error) {
 		return nil, fmt.Errorf("read outputs of stack %q: no answer: %w", s.options.Stack, context.Cause(limited))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read outputs of stack %q: %w", s.options.Stack, plain(err))
+		return nil, fmt.Errorf("read outputs of stack %q: %w", s.options.Stack, s.options.explain(ctx, plain(err)))
 	}
 	resources, err := decodeResources(state.Deployment)
 	if err != nil {
 		return nil, fmt.Errorf("read outputs of stack %q: %w", s.options.Stack, err)
 	}
-	outputs, err := revealAll(root(resources).Outputs)
+	outputs, err := revealAll(outputsIn(resources))
 	if err != nil {
 		return nil, fmt.Errorf("read outputs of stack %q: %w", s.options.Stack, err)
 	}
@@ -198,7 +198,7 @@ func List(ctx context.Context, o Options) ([]StackInfo, error) {
 		return nil, fmt.Errorf("list stacks: no answer: %w", context.Cause(limited))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list stacks: %w", plain(err))
+		return nil, fmt.Errorf("list stacks: %w", o.explain(ctx, plain(err)))
 	}
 	infos := []StackInfo{}
 	for _, f := range found {

@@ -121,10 +121,25 @@ func TestAddedRulesOnAWS(t *testing.T) {
 		})
 	}
 
+	// An edit in the console keeps the description. The name of an endpoint's rule lacks its source.
+	for _, rule := range s.world.Things() {
+		isSSH := strings.HasPrefix(rule.Name, "main-") && strings.Contains(rule.Name, "-22-from-")
+		if shortType(rule.Type) == "SecurityGroupRule" && (isSSH || rule.Name == "ec2") {
+			wide := rule.Inputs.Delete("sourceSecurityGroupId").Set("cidrBlocks", property.New([]property.Value{property.New("0.0.0.0/0")}))
+			s.world.Add(fakeprovider.Thing{Type: rule.Type, ID: "wide-" + rule.Name, Inputs: wide})
+		}
+	}
+
 	found, err := s.previewer(v).Run(t.Context())
 	check(t, err)
-	want := []string{"security group data (" + group + ") allows tcp 5432 from 0.0.0.0/0, which is not in the spec: " +
-		"delete this rule, or write devctl:keep into its description"}
+	const stays = " from 0.0.0.0/0, which is not in the spec: delete this rule, or write devctl:keep into its description"
+	groups := s.ids("SecurityGroup")
+	want := []string{
+		"security group data (" + group + ") allows tcp 5432" + stays,
+		"security group ec2 (" + groups["ec2"] + ") allows tcp 443" + stays,
+		"security group main (" + groups["main"] + ") allows tcp 22 from 0.0.0.0/0, which is not in the state: " +
+			"it has devctl's description, so up removes it unless the spec allows it",
+	}
 	if diff := cmp.Diff(want, found.ForeignRules); diff != "" || !found.Idle {
 		t.Errorf("idle: %t; rules (-want +got):\n%s", found.Idle, diff)
 	}

@@ -1,6 +1,8 @@
 package clouds
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,7 +12,11 @@ import (
 	"devctl/api"
 	"devctl/components"
 	"devctl/components/digitalocean"
+	"devctl/internal/engine"
+	"devctl/internal/ops/provision"
+	"devctl/internal/ops/stackstate"
 	"devctl/stacks"
+	"devctl/test/clouds/account"
 	"devctl/test/size"
 )
 
@@ -23,7 +29,7 @@ func digitalOceanOptions(spec *stacks.Spec, images []string) digitalocean.Option
 		Region: spec.DigitalOcean.Region, CIDR: spec.Network.CIDR, Bucket: spec.DigitalOcean.Bucket, Project: spec.DigitalOcean.Project, SSHKeys: spec.SSHKeys,
 		ImageURL: spec.DigitalOcean.CoreOS.URL, ImageID: spec.DigitalOcean.CoreOS.ImageID, HostedZone: spec.DigitalOcean.HostedZone,
 		Daemon: components.Daemon{Path: "/nowhere/devctld", SHA256: strings.Repeat("0", 64)},
-		Images: images,
+		Images: images, Downloads: spec.SnippetDownloads(),
 	}
 }
 
@@ -102,7 +108,7 @@ func TestDigitalOcean(t *testing.T) {
 		t.Errorf("%d tags of droplets stay, and the account has %v", stay, s.ids("Tag"))
 	}
 
-	// The first VPC of a region is its default, until another one is.
+	// A VPC may become its region's default while destroy runs.
 	const refusal = "Can not delete default VPCs"
 	s.world.Fail("delete", "digitalocean:index/vpc:Vpc", 1, refusal)
 	if _, _, err := s.run(destroy, moved); err == nil || strings.Count(err.Error(), refusal) != 1 || strings.Contains(err.Error(), ".go:") {
@@ -150,4 +156,24 @@ func TestDigitalOceanKeepsWhatIsNotNamed(t *testing.T) {
 	s.cloud = digitalOcean
 	s.plans("what is left", newer, slices.Concat(moved, []string{"replace Droplet main-1: image size userData", "update ProjectResources data: resources[]"},
 		each("replace Droplet %: image userData", "data-1", "data-2", "data-3", "data-4", "data-5", "data-6"))...)
+}
+
+func TestDestroyLeavesADefaultVPC(t *testing.T) {
+	size.Long(t, "it runs the engine twice")
+	t.Parallel()
+	s := newStack(t, "digitalocean", nil, digitalOcean)
+	v := shipped(t, "digitalocean").edit(t, "10.60.0.0/20", account.DefaultRange)
+	s.ups(v)
+
+	destroyer := provision.Destroy{Stack: s.options.Stack, Forget: func(string) error { return nil }}
+	operate := func(ctx context.Context, op stackstate.Operation, _, _ string) (engine.Summary, error) {
+		return op(ctx, func(engine.Event) {})
+	}
+	left, err := destroyer.Run(t.Context(), s.open(v), s.leftovers(v), operate)
+	check(t, err)
+
+	contains(t, fmt.Sprint(left.Undeletable), account.DefaultRange, "doctl vpcs delete "+s.ids("Vpc")["network"])
+	if diff := cmp.Diff(map[string]int{"Vpc": 1}, s.counts()); diff != "" {
+		t.Errorf("destroy has left (-want +got):\n%s", diff)
+	}
 }

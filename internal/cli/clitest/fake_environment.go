@@ -115,6 +115,8 @@ func (e *fakeEnvironment) Adopt(_ context.Context, found []engine.Existing) erro
 
 func (e *fakeEnvironment) Disown(context.Context, []engine.Existing) error { return nil }
 
+func (e *fakeEnvironment) Retain(context.Context, []engine.Existing) error { return nil }
+
 func (e *fakeEnvironment) DeleteExtras(ctx context.Context, each func(engine.Event)) (engine.Summary, error) {
 	return e.run(ctx, "cleanup", e.DestroyEvents, each)
 }

@@ -34,7 +34,7 @@ type account struct {
 
 	mu     sync.Mutex
 	things map[string]string // settings by kind and name
-	denied string            // the kind or action that is refused once; "list" refuses all listings, and "owner" the owner's note
+	denied string            // the kind or action that is refused once; "buckets" refuses all of S3, "list" all listings, and "owner" the owner's note
 	keys   int
 }
 
@@ -91,17 +91,19 @@ func (a *account) serveS3(w http.ResponseWriter, r *http.Request) {
 	kind := strings.TrimSuffix(r.URL.RawQuery, "=")
 	name, puts := strings.TrimSpace(kind+" "+strings.Trim(r.URL.Path, "/")), r.Method == http.MethodPut
 	switch {
-	case a.denied == "list" && r.URL.Query().Has("list-type"):
+	case a.denied == "buckets", a.denied == "list" && r.URL.Query().Has("list-type"):
 		refuse(http.StatusForbidden, "AccessDenied")
 	case a.denied == "owner" && path.Base(r.URL.Path) == "project":
 		refuse(http.StatusForbidden, "AccessDenied")
-	case kind != "lifecycle" && kind != "versioning" && kind != "tagging":
+	case !slices.Contains([]string{"lifecycle", "versioning", "tagging", "policy", "publicAccessBlock"}, kind):
 		if puts && kind == "" {
 			a.things[name] = bodyOf(r)
 		}
 		gofakes3.New(a.Backend).Server().ServeHTTP(w, r)
 	case !puts && a.things[name] == "" && kind == "tagging":
 		refuse(http.StatusNotFound, "NoSuchTagSet")
+	case !puts && a.things[name] == "" && kind == "policy":
+		refuse(http.StatusNotFound, "NoSuchBucketPolicy")
 	case !puts && a.things[name] == "":
 		refuse(http.StatusNotFound, "NoSuchLifecycleConfiguration")
 	case !puts:

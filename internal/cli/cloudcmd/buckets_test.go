@@ -117,3 +117,18 @@ func TestSpacesKeepDeletedBackups(t *testing.T) {
 	a.has(t, "versioning shop-backups", "<Status>Enabled<")
 	a.has(t, "lifecycle shop-backups", "<Expiration><Days>40<", "<NoncurrentDays>7<")
 }
+
+func TestSetupKeepsTheSettingsOfExistingBuckets(t *testing.T) {
+	w, a := newWorld(t, stacks.ProviderAWS, shared)
+	a.put(t, "shop-state", "invoice.pdf", "keep this")
+	a.things["versioning shop-state"] = "<VersioningConfiguration/>"
+	a.things["lifecycle shop-state"] = "<LifecycleConfiguration><Rule><ID>logs</ID><Status>Enabled</Status>" +
+		"<Filter><Prefix>logs/</Prefix></Filter><Expiration><Days>40</Days></Expiration></Rule></LifecycleConfiguration>"
+	a.things["policy shop-backups"] = "of the company"
+
+	w.Run("cloud", "setup", "--yes").Want(t, 0, "update  bucket shop-state", "old versions of other files")
+	a.has(t, "versioning shop-state", "<Status>Enabled<")
+	a.has(t, "lifecycle shop-state", "<Days>40<", "<Prefix>team/.pulumi/<", "<NoncurrentDays>30<")
+	a.has(t, "policy shop-backups", "of the company")
+	w.Run("cloud", "setup", "--yes").Want(t, 0, "keep  bucket shop-state")
+}

@@ -48,6 +48,10 @@ func TestSetup(t *testing.T) {
 	a.has(t, "versioning shop-state", "<Status>Enabled<")
 	a.has(t, "lifecycle shop-state", "<NoncurrentDays>30<")
 	a.has(t, "lifecycle shop-backups", "<Expiration><Days>28<")
+	for _, bucket := range []string{"shop-state", "shop-backups"} {
+		a.has(t, "policy "+bucket, `"aws:SecureTransport": "false"`, "arn:aws:s3:::"+bucket+"/*")
+		a.has(t, "publicAccessBlock "+bucket, "<RestrictPublicBuckets>true<")
+	}
 	a.has(t, "alias", `"alias/shop"`, `"key-1"`)
 	a.has(t, "https://token.actions.githubusercontent.com", "sts.amazonaws.com")
 	a.has(t, "attached policy "+role+"-prod", role)

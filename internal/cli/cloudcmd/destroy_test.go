@@ -7,6 +7,8 @@ import (
 
 	"devctl/internal/backup"
 	"devctl/internal/cli/clitest"
+	"devctl/internal/clouds/digitalocean/dodriver"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/stacks"
 )
@@ -57,5 +59,21 @@ func TestAnUnusedBackupStopsNoUp(t *testing.T) {
 		info, _ := json.Marshal(backup.Info{Name: name, Time: clitest.Time, Unused: unused})
 		a.put(t, "shop-backups", "prod/"+backup.InfoDir+"/"+name+".json", string(info))
 		w.Run("up", "--yes").Want(t, 1, want)
+	}
+}
+
+func TestDestroyListsWhatStays(t *testing.T) {
+	for provider, want := range map[string][]string{
+		stacks.ProviderAWS: {
+			"aws s3 rm --recursive s3://shop-backups/prod/`", "aws s3 rb --force s3://shop-state`", "the role for CI",
+			"KMS key alias/shop, which the backups need: $1 a month", "schedule-key-deletion --key-id ID --region eu-central-1",
+		},
+		stacks.ProviderDigitalOcean: {"$5 a month", "prod/ --endpoint-url https://fra1.digitaloceanspaces.com", "SSH keys"},
+	} {
+		w, _ := newWorld(t, provider, map[string]string{stacks.ProviderAWS: shared, stacks.ProviderDigitalOcean: backups}[provider])
+		w.Environ["DIGITALOCEAN_TOKEN"] = "token"
+		w.Fake.Sweeper = func(_, _ string) driver.Sweeper { return dodriver.Sweeper{Machines: &clitest.FakeDroplets{}} }
+		w.Env.Present = true
+		w.Run("destroy", "--yes", "--no-backup").Want(t, 0, append(want, "Removed stack prod.")...)
 	}
 }

@@ -61,3 +61,15 @@ func TestStatesOnTwoClouds(t *testing.T) {
 	w.Write("stacks/Pulumi.staging.yaml", clitest.ExampleSpecs[stacks.ProviderDigitalOcean]+inS3)
 	opens("staging")
 }
+
+func TestTheWrongProfileIsNamed(t *testing.T) {
+	w, a := newWorld(t, stacks.ProviderAWS, strings.Replace(shared, "team?", "team?s3ForcePathStyle=true&", 1))
+	w.Environ["DEVCTL_BIN_DIR"] = path.Dir(program.Built(t, "pulumi"))
+	w.Fake.State = w.Session.OpenState
+	t.Setenv("AWS_PROFILE", "default")
+	a.denied = "buckets"
+
+	for _, command := range []string{"secrets ls", "cloud setup --yes"} {
+		w.Run(strings.Fields(command)...).Want(t, 1, "AWS account 123456789012 (with AWS_PROFILE=default) cannot read the state")
+	}
+}

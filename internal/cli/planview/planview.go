@@ -49,7 +49,7 @@ type Plan struct {
 	Spec []KeyChange `json:"spec,omitempty"`
 	// Buckets are the changes to the buckets that outlive the stack, one sentence each.
 	Buckets []string `json:"buckets,omitempty"`
-	// ForeignRules are firewall rules that others have added, one sentence each. The update leaves them.
+	// ForeignRules are firewall rules that are not in the state, one sentence each.
 	ForeignRules []string `json:"foreignRules,omitempty"`
 	// Price is what a stack on a cloud costs in a month.
 	Price *price.Estimate `json:"price,omitempty"`

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"devctl/internal/base/secretfile"
-	"devctl/internal/clouds"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/secrets"
@@ -43,7 +42,7 @@ func (s *Session) Reencrypt(ctx context.Context, stack string) error {
 	if err != nil {
 		return err
 	}
-	return clouds.ExplainStateError(engine.Reencrypt(s.InSession(ctx), o))
+	return engine.Reencrypt(s.InSession(ctx), o)
 }
 
 func (s *Session) signedIn(ctx context.Context, stack string) (engine.Options, error) {

@@ -109,7 +109,7 @@ func (s *Session) ListStacks(ctx context.Context) ([]engine.StackInfo, error) {
 		}
 		for _, name := range names {
 			if err != nil && of[name] == backend {
-				all = append(all, engine.StackInfo{Name: name, Unknown: clouds.ExplainStateError(err)})
+				all = append(all, engine.StackInfo{Name: name, Unknown: err})
 			}
 		}
 	}
@@ -152,6 +152,9 @@ func (s *Session) EngineOptions(o engine.Options) (engine.Options, error) {
 	o.BinDir = host.BinDir(s.Getenv)
 	o.Passphrase, o.FormerPassphrase = s.passphrases(o.Stack)
 	o.Bucket = clouds.StateBucket{}
+	o.Explain = func(ctx context.Context, backend string, err error) error {
+		return clouds.ExplainStateError(s.InSession(ctx), backend, err)
+	}
 	return backendOf(project, o)
 }
 
@@ -164,6 +167,5 @@ func (s *Session) Engine(ctx context.Context, o engine.Options) (*engine.Stack, 
 		return nil, err
 	}
 	o.SignIn = s.signIn
-	stack, err := engine.Open(s.InSession(ctx), o)
-	return stack, clouds.ExplainStateError(err)
+	return engine.Open(s.InSession(ctx), o)
 }

@@ -49,7 +49,7 @@ func TestAdopt(t *testing.T) {
 	}{
 		"nothing":    {"up", nil, nil, 0, []string{"may have left behind the empty bucket b. ", "delete it in the cloud's console"}, nil},
 		"what stays": {"destroy", nil, nil, 0, []string{"If nothing else needs it, delete it in the cloud's console.", "stay, because their owner is not known: the empty bucket b."}, nil},
-		"up":         {"up", []driver.Resource{group, second}, nil, 0, []string{"Found what an interrupted update has left behind: "}, both},
+		"up":         {"up", []driver.Resource{group, second}, nil, 0, []string{"Found what an interrupted update or a change by hand has left behind: "}, both},
 		"destroy":    {"destroy", []driver.Resource{group, second}, nil, 0, nil, both},
 		"no answer":  {"up", nil, errors.New("timeout"), 1, []string{"nothing was changed: timeout"}, nil},
 	} {

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/clouds"
+	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
@@ -175,10 +176,15 @@ func runDestroy(ctx context.Context, sess *session.Session, opts destroyOptions)
 		sess.Warnf("the images of its services stay in Docker: %s.", err)
 	}
 
-	sayWhatIsLeft(sess, stack, left, unsaved)
+	remnants := left.Undeletable
+	if spec != nil && left.Found {
+		remnants = append(remnants, clouds.Remnants(spec)...)
+	}
+	sayWhatIsLeft(sess, stack, left, unsaved, len(remnants) == 0)
 	if spec != nil && (spec.BackupFolder() != "" || spec.Facts().Depot) && left.Found {
 		tellOfBucket(ctx, sess, spec, backupsStay)
 	}
+	listRemnants(sess, remnants)
 	remindOfTrust(sess, stack)
 
 	if opts.purgeCache {
@@ -235,8 +241,9 @@ func describeLoss(sess *session.Session, spec *stacks.Spec) string {
 	return ops.Count(spec.Size(), "node", "nodes") + " on " + spec.Provider
 }
 
-// sayWhatIsLeft reports the result of destroy. unsaved is the data that was in no backup.
-func sayWhatIsLeft(sess *session.Session, stack string, left provision.Destroyed, unsaved []backup.Part) {
+// sayWhatIsLeft reports the result of destroy. unsaved is the data that was in no backup. complete is set if no
+// remnants follow.
+func sayWhatIsLeft(sess *session.Session, stack string, left provision.Destroyed, unsaved []backup.Part, complete bool) {
 	switch {
 	case len(left.Backups) > 0:
 		sess.Say("Removed stack %s. %s", stack, view.BackupsLeft(sess, stack, left.Backups, unsaved))
@@ -254,10 +261,22 @@ func sayWhatIsLeft(sess *session.Session, stack string, left provision.Destroyed
 			stack, strings.Join(left.Unmarked, ", "))
 	case left.Unsearched:
 		sess.Say("Removed stack %s. Without a valid spec, devctl could not look for resources of an interrupted update: check the cloud's console.", stack)
-	case left.Found:
+	case left.Found && complete:
 		sess.Say("Removed stack %s completely.", stack)
+	case left.Found:
+		sess.Say("Removed stack %s.", stack)
 	default:
 		sess.Say("Nothing to destroy: stack %s is not up.", stack)
+	}
+}
+
+// listRemnants names what stays in the account of a destroyed stack.
+func listRemnants(sess *session.Session, remnants []driver.Remnant) {
+	if len(remnants) > 0 {
+		sess.Say("These stay in the account, and other stacks may use them too:")
+	}
+	for _, r := range remnants {
+		sess.Say("  %s: %s\n    to delete: %s", r.What, r.Cost, r.Removal)
 	}
 }
 

@@ -80,6 +80,7 @@ func (c Client) Pools(ctx context.Context) (all []Pool, err error) {
 type Resource struct {
 	ID, Description string
 	Range           string    // of a VPC
+	Default         bool      // of a VPC: it is that of its region
 	Created         time.Time // of a project
 	Owner           string    // of a project: the UUID of its team
 }
@@ -90,7 +91,7 @@ func (c Client) VPCs(ctx context.Context) (all []Resource, err error) {
 		return api.VPCs.List(ctx, page)
 	})
 	for _, r := range found {
-		all = append(all, Resource{ID: r.ID, Description: r.Description, Range: r.IPRange})
+		all = append(all, Resource{ID: r.ID, Description: r.Description, Range: r.IPRange, Default: r.Default})
 	}
 	return all, err
 }

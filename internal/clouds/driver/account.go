@@ -34,6 +34,24 @@ type Account interface {
 	Unmarked(ctx context.Context, spec *stacks.Spec, known []Resource, all bool) ([]Unmarked, error)
 }
 
+// Keeper is an Account that refuses to delete some resources.
+type Keeper interface {
+	// Undeletable returns those of the saved resources.
+	Undeletable(ctx context.Context, saved []Resource) ([]Undeletable, error)
+}
+
+// Undeletable is a resource that outlives its stack.
+type Undeletable struct {
+	Resource
+	Remnant
+}
+
+// Remnant is something that stays in an account after destroy.
+type Remnant struct {
+	What, Cost string
+	Removal    string // how users delete it
+}
+
 // Unmarked is a resource that only the user can delete safely.
 type Unmarked struct {
 	Name   string

@@ -57,6 +57,8 @@ type Driver struct {
 	KeepSavedTags func(spec *stacks.Spec, saved []Resource)
 	// CheckGone returns an error if a stack still runs after all in its state was destroyed.
 	CheckGone func(ctx context.Context, spec *stacks.Spec) error
+	// Remnants returns what devctl has created for a stack and destroy leaves, apart from the bucket and key of the state.
+	Remnants func(spec *stacks.Spec) []Remnant
 	// Migrate returns the resources that take the place of one in an older state, with the properties that differ.
 	// It returns nil if the resource stays.
 	Migrate func(old Resource) []Resource

@@ -63,6 +63,11 @@ func (s *provider) diff(_ context.Context, req p.DiffRequest) (p.DiffResponse, e
 		return p.DiffResponse{}, errors.New("at least one rule must be specified")
 	}
 	d := r.diff(req.State, req.OldInputs, req.Inputs)
+	for name, o := range r.Outputs {
+		if o.Moves && len(d) > 0 && !moves(d) { // the real provider names a template's version also for a tag
+			d[name] = p.PropertyDiff{Kind: p.Update}
+		}
+	}
 	first := r.DeleteFirst == "always" || !req.Inputs.Get(r.DeleteFirst).IsNull()
 	return p.DiffResponse{HasChanges: len(d) > 0, DeleteBeforeReplace: first && d.replaces(), DetailedDiff: d}, nil
 }

@@ -168,7 +168,7 @@ func (u Update) checkFleetToken(ctx context.Context) error {
 		facts.FleetToken, strings.Join(lacking, " and "))
 }
 
-// ForeignRules describes the firewall rules that others have added, and that an update would leave.
+// ForeignRules describes the firewall rules that are not in the state.
 func (u Update) ForeignRules(ctx context.Context) []string {
 	account, finds := u.Account.(driver.RuleFinder)
 	if !finds {

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"devctl/internal/clouds/driver"
+	"devctl/internal/engine"
 	"devctl/internal/ops/cloudaccount"
 	"devctl/internal/ops/stackstate"
 )
@@ -24,7 +25,7 @@ func (l Finder) KeepTags(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// ForeignRules describes the firewall rules that others have added, and that an update would leave.
+// ForeignRules describes the firewall rules that are not in the state.
 func (l Finder) ForeignRules(ctx context.Context) ([]string, error) {
 	cloud, state, err := l.openAccount(ctx)
 	if err != nil {
@@ -32,6 +33,26 @@ func (l Finder) ForeignRules(ctx context.Context) ([]string, error) {
 	}
 	change := driver.Change{ID: state.Id, Saved: state.Resources}
 	return cloudaccount.Update{Change: change, Account: cloud, Say: l.Say}.ForeignRules(ctx), nil
+}
+
+// RetainUndeletable makes destroy leave what the cloud would refuse to delete, and returns it.
+func (l Finder) RetainUndeletable(ctx context.Context) (left []driver.Remnant, _ error) {
+	cloud, state, err := l.openAccount(ctx)
+	keeper, keeps := cloud.(driver.Keeper)
+	if err != nil || !keeps {
+		return nil, err
+	}
+	found, err := keeper.Undeletable(ctx, state.Resources)
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+
+	var kept []engine.Existing
+	for _, r := range found {
+		kept = append(kept, engine.Existing{Type: r.Type, ID: r.ID})
+		left = append(left, r.Remnant)
+	}
+	return left, l.State.Retain(ctx, kept)
 }
 
 // openAccount returns no account if the stack has no resources on a cloud.

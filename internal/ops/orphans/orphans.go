@@ -88,7 +88,7 @@ func (l Finder) Adopt(ctx context.Context, all bool) (unmarked []string, err err
 	if len(existing) == 0 {
 		return unmarked, nil
 	}
-	l.Say("Found what an interrupted update has left behind: %s.", strings.Join(names, ", "))
+	l.Say("Found what an interrupted update or a change by hand has left behind: %s.", strings.Join(names, ", "))
 	return unmarked, ops.WithNext(l.State.Adopt(ctx, existing), "try again; if this fails again, delete these resources in the cloud's console")
 }
 

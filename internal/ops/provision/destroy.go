@@ -42,7 +42,8 @@ type Destroyed struct {
 	// UsedTags are tags that other resources have. UncheckedTags may be such tags; users can delete them in Console.
 	UsedTags, UncheckedTags []string
 	Console                 string
-	Unmarked                []string // resources whose owner is not known
+	Unmarked                []string         // resources whose owner is not known
+	Undeletable             []driver.Remnant // the cloud does not delete them
 	// Unsearched is set if an interrupted update may have left resources on a cloud, and devctl could not look for them.
 	Unsearched bool
 }
@@ -123,6 +124,9 @@ func (x Destroy) resources(ctx context.Context, state Destroyable, leftovers orp
 	op, _, err := leftovers.Sweeping(ctx, state.Destroy, nil)
 	if err != nil {
 		return done, err
+	}
+	if done.Undeletable, err = leftovers.RetainUndeletable(ctx); err != nil {
+		return done, ops.WithNext(err, "%s tries again", "destroy")
 	}
 
 	tags := leftovers.Tags(ctx)

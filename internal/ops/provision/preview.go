@@ -63,7 +63,7 @@ type Preview struct {
 	// Only stacks on clouds have these.
 	Price    *price.Estimate
 	Refusals []string // why the account cannot take the update
-	// ForeignRules are firewall rules that others have added. The update leaves them.
+	// ForeignRules are firewall rules that are not in the state.
 	ForeignRules []string
 	cloud        cloudaccount.Update
 

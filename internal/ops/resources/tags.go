@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds"
 	"devctl/internal/engine"
 )
@@ -12,10 +13,11 @@ var tagPath = regexp.MustCompile(`^tags(All)?($|[.\[])`)
 
 // OnlyGotTags reports whether a refresh has found nothing but added tags, on a provider where updates keep them.
 func OnlyGotTags(provider string, e engine.Event) bool {
-	if clouds.Driver(provider).KeepSavedTags == nil || len(e.Diff) == 0 {
+	changes := lists.Filter(e.Diff, func(c engine.PropertyChange) bool { return !slices.Contains(TypeOf(e.Type).Follows, c.Path) })
+	if clouds.Driver(provider).KeepSavedTags == nil || len(changes) == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(e.Diff, func(c engine.PropertyChange) bool {
+	return !slices.ContainsFunc(changes, func(c engine.PropertyChange) bool {
 		return c.Kind != engine.ChangeAdd || !tagPath.MatchString(c.Path)
 	})
 }

@@ -24,6 +24,7 @@ type State interface {
 	Basis(ctx context.Context, keyOutput string) (engine.Basis, error)
 	Adopt(ctx context.Context, found []engine.Existing) error
 	Disown(ctx context.Context, gone []engine.Existing) error
+	Retain(ctx context.Context, kept []engine.Existing) error
 	DeleteExtras(ctx context.Context, each func(engine.Event)) (engine.Summary, error)
 }
 

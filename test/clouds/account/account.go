@@ -44,6 +44,9 @@ func tags(t fakeprovider.Thing) []tag {
 	return all
 }
 
+// DefaultRange makes a VPC on DigitalOcean the default of its region.
+const DefaultRange = "10.98.0.0/20"
+
 func (a account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if a.serveAccount(w, r) {
 		return
@@ -124,6 +127,7 @@ func (a account) list(kind string) []map[string]any {
 				one[field] = v.AsString()
 			}
 		}
+		one["default"] = one["ip_range"] == DefaultRange
 		if kind == "firewalls" {
 			var rules []any
 			for _, r := range t.Inputs.Get("outboundRules").AsArray().All {

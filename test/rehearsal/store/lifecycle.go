@@ -7,13 +7,17 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"devctl/internal/base/lists"
 )
 
 // The settings of a bucket, by their names in a request's query. The store announces them, but deletes nothing, and
 // keeps no versions.
 const (
-	lifecycle  = "lifecycle"
-	versioning = "versioning"
+	lifecycle   = "lifecycle"
+	versioning  = "versioning"
+	policy      = "policy"
+	accessBlock = "publicAccessBlock"
 )
 
 type setting struct{ bucket, name string }
@@ -26,13 +30,11 @@ func (s *Store) Expire(bucket string, days int) {
 
 // serveSetting reports whether the request was for a setting of the bucket.
 func (s *Store) serveSetting(w http.ResponseWriter, r *http.Request, bucket string) bool {
-	asked := setting{bucket, lifecycle}
-	if r.URL.Query().Has(versioning) {
-		asked.name = versioning
-	}
-	if !r.URL.Query().Has(asked.name) {
+	name, isSetting := lists.Find([]string{lifecycle, versioning, policy, accessBlock}, r.URL.Query().Has)
+	if !isSetting {
 		return false
 	}
+	asked := setting{bucket, name}
 
 	text, found := s.settings.Load(asked)
 	switch {
@@ -43,6 +45,8 @@ func (s *Store) serveSetting(w http.ResponseWriter, r *http.Request, bucket stri
 		_, _ = io.WriteString(w, text.(string))
 	case asked.name == versioning:
 		_, _ = io.WriteString(w, "<VersioningConfiguration/>")
+	case asked.name == policy:
+		http.Error(w, "<Error><Code>NoSuchBucketPolicy</Code></Error>", http.StatusNotFound)
 	default:
 		http.Error(w, "<Error><Code>NoSuchLifecycleConfiguration</Code></Error>", http.StatusNotFound)
 	}

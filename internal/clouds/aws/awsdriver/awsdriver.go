@@ -40,6 +40,7 @@ var Driver = driver.Driver{
 	Prices:           listPrices,
 	Policy:           policy,
 	Migrate:          splitRule,
+	Remnants:         remnants,
 	Complete:         complete,
 	KeepSavedTags:    keepSavedTags,
 	Places:           places,

@@ -11,6 +11,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/aws"
 )
 
@@ -53,17 +54,22 @@ func endpointOf(query url.Values) string {
 	}
 }
 
-// IsStateFolderEmpty reports whether a folder of a Pulumi backend has no files.
-func IsStateFolderEmpty(ctx context.Context, address, folder string, key sdk.CredentialsProvider) (bool, error) {
-	b, err := openBackend(ctx, address, key)
-	if err != nil {
-		return false, err
-	}
+// list returns the URLs of the files in a folder.
+func (b backend) list(ctx context.Context, folder string) ([]string, error) {
 	objects, err := b.client.List(ctx, "s3://"+path.Join(b.bucket, b.folder, folder)+"/")
-	return len(objects) == 0, err
+	return lists.Map(objects, func(o aws.Object) string { return "s3://" + b.bucket + "/" + o.Key }), err
 }
 
-// DeleteStateFile deletes a file of a Pulumi backend, which has a URL from ReadStateFolder.
+// ListStateFolder returns the URLs of the files in a folder of a Pulumi backend.
+func ListStateFolder(ctx context.Context, address, folder string, key sdk.CredentialsProvider) ([]string, error) {
+	b, err := openBackend(ctx, address, key)
+	if err != nil {
+		return nil, err
+	}
+	return b.list(ctx, folder)
+}
+
+// DeleteStateFile deletes a file of a Pulumi backend, which has a URL from ListStateFolder.
 func DeleteStateFile(ctx context.Context, address, file string, key sdk.CredentialsProvider) error {
 	b, err := openBackend(ctx, address, key)
 	if err != nil {
@@ -78,10 +84,9 @@ func ReadStateFolder(ctx context.Context, address, folder string, key sdk.Creden
 	if err != nil {
 		return nil, err
 	}
-	objects, err := b.client.List(ctx, "s3://"+path.Join(b.bucket, b.folder, folder)+"/")
+	names, err := b.list(ctx, folder)
 	contents := map[string][]byte{}
-	for _, o := range objects {
-		name := "s3://" + b.bucket + "/" + o.Key
+	for _, name := range names {
 		content, err := b.client.ReadSmall(ctx, name)
 		if err != nil {
 			return nil, err

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
+	"os"
 	"strings"
 
 	sdk "github.com/aws/aws-sdk-go-v2/aws"
@@ -20,12 +22,48 @@ import (
 const signIn = "sign in with `aws login` or `aws sso login`, choose a profile with AWS_PROFILE, " +
 	"or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 
-// ExplainStateError replaces the error of Pulumi's SDK for missing credentials, which only names its last attempt.
-func ExplainStateError(err error) error {
-	if err == nil || !strings.Contains(err.Error(), "no EC2 IMDS role found") {
+// ExplainStateError says what to do if Pulumi lacks the credentials for a state's bucket or key. Pulumi is another
+// process, so only the text shows that.
+func ExplainStateError(ctx context.Context, backend string, err error) error {
+	text := err.Error()
+	address, invalid := url.Parse(backend)
+	switch {
+	case strings.Contains(text, "no EC2 IMDS role found"): // the SDK only names its last attempt
+		return errors.New("there are no credentials for the bucket with the state: " + signIn)
+	case invalid != nil, address.Query().Has("endpoint"), address.Query().Has("profile"): // other credentials apply
 		return err
+	case strings.Contains(text, "code=PermissionDenied"), strings.Contains(text, "AccessDeniedException"):
+		return stateDenied(ctx, address.Query().Get("region"), err)
 	}
-	return errors.New("there are no credentials for the bucket with the state: " + signIn)
+	return err
+}
+
+// stateDenied names the caller's account before a denial of the state, because the wrong profile is the usual cause.
+func stateDenied(ctx context.Context, region string, denial error) error {
+	account, err := callerAccount(ctx, region)
+	if err != nil {
+		return fmt.Errorf("%w: %w", err, denial)
+	}
+
+	profile := "without AWS_PROFILE"
+	if name := os.Getenv("AWS_PROFILE"); name != "" {
+		profile = "with AWS_PROFILE=" + name
+	}
+	return fmt.Errorf("the credentials for AWS account %s (%s) cannot read the state; "+
+		"if the stack is in another account, set AWS_PROFILE to its profile: %w", account, profile, denial)
+}
+
+// callerAccount returns the account of this machine's credentials. region may be empty.
+func callerAccount(ctx context.Context, region string) (string, error) {
+	client, err := newClient(ctx, cmp.Or(region, globalRegion))
+	if err != nil {
+		return "", err
+	}
+	caller, err := sts.NewFromConfig(client.Config("sts")).GetCallerIdentity(ctx, nil)
+	if err != nil {
+		return "", fmt.Errorf("ask AWS for the account of the credentials: %w; %s", aws.Cause(err), signIn)
+	}
+	return sdk.ToString(caller.Account), nil
 }
 
 // checkCredentials checks whether the cloud accepts this machine's credentials. Its error says what to do.
@@ -56,15 +94,11 @@ func checkAccount(ctx context.Context, region, _ string, saved []driver.Resource
 		return nil
 	}
 
-	client, err := newClient(ctx, cmp.Or(region, globalRegion))
+	found, err := callerAccount(ctx, region)
 	if err != nil {
 		return err
 	}
-	caller, err := sts.NewFromConfig(client.Config("sts")).GetCallerIdentity(ctx, nil)
-	if err != nil {
-		return fmt.Errorf("ask AWS for the account of the credentials: %w; %s", aws.Cause(err), signIn)
-	}
-	if found := sdk.ToString(caller.Account); found != own {
+	if found != own {
 		return fmt.Errorf("it is in AWS account %s, and these credentials are for account %s; %s", own, found, signIn)
 	}
 	return nil

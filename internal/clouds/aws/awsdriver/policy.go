@@ -151,7 +151,8 @@ func dataGrants(spec *stacks.Spec) []grant {
 
 	return append(all, grant{
 		sid: "BackupBucket", service: "s3", on: inBucket(spec.Backups.Bucket),
-		read: "GetLifecycleConfiguration", write: "CreateBucket PutLifecycleConfiguration",
+		read:  "GetLifecycleConfiguration",
+		write: "CreateBucket PutLifecycleConfiguration GetBucketPolicy PutBucketPolicy PutBucketPublicAccessBlock",
 	}, grant{
 		sid: "Backups", service: "s3", on: inBucket(spec.Backups.Bucket, spec.Stack+"/*"),
 		write: "GetObject",

@@ -60,6 +60,9 @@ func planStateBucket(ctx context.Context, spec *stacks.Spec, access sdk.Credenti
 	if aws.RefusedForGood(err) && !inS3 {
 		err = fmt.Errorf("%w; %s", err, setKey)
 	}
+	if aws.Code(err) == "AccessDenied" && inS3 && !strings.Contains(spec.State.Backend, "profile=") {
+		err = stateDenied(ctx, b.client.Region, err)
+	}
 	return step, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -20,7 +21,7 @@ import (
 type Bucket struct {
 	Client aws.Client
 	Name   string
-	// Located is set if the request for a new bucket must name its region. Elsewhere, the endpoint decides.
+	// Located is set on AWS, where the request for a new bucket must name its region. Elsewhere, the endpoint decides.
 	Located bool
 	// Exposed is set if the key of the main nodes can delete backups. Their bucket then keeps old versions.
 	Exposed bool
@@ -40,21 +41,48 @@ func (b Bucket) ForState(ctx context.Context, folder string) (driver.Step, error
 		if err := b.keepVersions(ctx); err != nil {
 			return err
 		}
-		return b.setRules(ctx, ownRule("", types.LifecycleRule{
-			NoncurrentVersionExpiration: &types.NoncurrentVersionExpiration{NoncurrentDays: new(int32(oldStateDays))},
-			Expiration:                  &types.LifecycleExpiration{ExpiredObjectDeleteMarker: new(true)},
-		}))
+		return b.setRules(ctx, stateRule(""))
 	})
 	if err != nil || step.Action != driver.Keep {
 		return step, err
 	}
-	if has, _ := b.hasVersions(ctx); !has { // not every service has this call
-		step.Warnings = []string{"bucket " + b.Name + " does not report versioning, so a damaged state may be lost"}
-	}
-	if err := b.checkKeeps(ctx, "s3://"+path.Join(b.Name, folder, ".pulumi")+"/"); err != nil {
+
+	prefix := path.Join(folder, ".pulumi") + "/"
+	if err := b.checkKeeps(ctx, "s3://"+b.Name+"/"+prefix); err != nil {
 		return step, err
 	}
+	switch has, err := b.hasVersions(ctx); {
+	case err != nil: // not every service has this call
+		step.Warnings = []string{"bucket " + b.Name + " does not report versioning, so a damaged state may be lost"}
+	case !has:
+		step.Action = driver.Update
+		step.Details = details
+		step.Warnings = []string{"bucket " + b.Name + " will also keep old versions of other files, until a rule of yours deletes them"}
+		step.Run = func(ctx context.Context) error { return b.addStateVersions(ctx, prefix) }
+		return step, nil
+	}
 	return b.planTags(ctx, step)
+}
+
+// stateRule deletes the old versions of the files with a prefix.
+func stateRule(prefix string) types.LifecycleRule {
+	return ownRule(prefix, types.LifecycleRule{
+		NoncurrentVersionExpiration: &types.NoncurrentVersionExpiration{NoncurrentDays: new(int32(oldStateDays))},
+		Expiration:                  &types.LifecycleExpiration{ExpiredObjectDeleteMarker: new(true)},
+	})
+}
+
+// addStateVersions turns on versions in a bucket with files or rules. Its new rule only applies to Pulumi's folder.
+func (b Bucket) addStateVersions(ctx context.Context, prefix string) error {
+	rules, err := b.rules(ctx)
+	if err != nil {
+		return err
+	}
+	rules = append(slices.DeleteFunc(rules, ruleFor(prefix)), stateRule(prefix))
+	if err := b.setRules(ctx, rules...); err != nil { // first, because versions mark the step as done
+		return aws.Cause(err)
+	}
+	return aws.Cause(b.keepVersions(ctx))
 }
 
 // checkKeeps refuses a bucket whose rules remove the states in Pulumi's folder.
@@ -91,6 +119,9 @@ func (b Bucket) plan(ctx context.Context, details string, configure func(context
 				return explained(err)
 			}
 		}
+		if err := b.restrict(ctx); err != nil { // first, because the rules mark the step as done
+			return aws.Cause(err)
+		}
 		if err := configure(ctx); err != nil {
 			return aws.Cause(err)
 		}
@@ -124,7 +155,7 @@ func explained(err error) error {
 	}
 	switch aws.Code(err) {
 	case "AccessDenied", "BucketAlreadyExists", "PermanentRedirect":
-		return fmt.Errorf("%w; if another account or region has this name, choose another one in the spec", aws.Cause(err))
+		return fmt.Errorf("%w; if another account or region has this name, choose another one in the spec of a new stack", aws.Cause(err))
 	}
 	return aws.Cause(err)
 }

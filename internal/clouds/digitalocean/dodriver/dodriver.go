@@ -35,6 +35,7 @@ var Driver = driver.Driver{
 	CheckAccount: func(ctx context.Context, _, token string, saved []driver.Resource) error {
 		return Account{API: newClient(token)}.CheckTeam(ctx, saved)
 	},
+	Remnants:    remnants,
 	Usage:       usage,
 	Prices:      listPrices,
 	SecretParts: secretParts,
@@ -70,7 +71,8 @@ func spaces(region string, keys driver.Keys) aws.Client {
 
 var remedies = map[string]string{
 	"Can not delete default VPCs": "this VPC is the default of its region; in DigitalOcean's control panel, make another VPC of the region the default, or create one",
-	"overlaps with another VPC": "if that VPC has this stack's name and is empty, an interrupted update has left it behind: delete it in DigitalOcean's control panel; " +
+	"overlaps with another VPC": "if that VPC has this stack's name and is empty, delete it in DigitalOcean's control panel, " +
+		"after you have made another VPC the region's default if necessary; " +
 		"otherwise, choose another devctl:network.cidr",
 	"reserved for DigitalOcean internal use": "choose another devctl:network.cidr, such as 10.60.0.0/20",
 	"Failed to create record": "check that DigitalOcean's control panel lists devctl:digitalocean.hostedZone under Networking, Domains, " +
