@@ -1,7 +1,8 @@
 name: shop
 description: A devctl cluster, and a database of your own in its VPC
 runtime: go
+devctlVersion: 0.9.0
 plugins:
   providers:
     - name: devctl
-      path: ../../bin   # of your clone, after `make build plugin`
+      path: ../../bin   # in a copy: ../devctl/bin, after `make build plugin` there

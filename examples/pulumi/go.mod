@@ -2,7 +2,8 @@ module example.com/shop
 
 go 1.27.0
 
-// devctl's module path is not a URL, so name the folder of your clone.
+// This line only serves the example inside devctl's repository. In a copy, name a version:
+//   replace devctl => HOST/OWNER/devctl v0.9.0
 replace devctl => ../..
 
 require (
