@@ -132,6 +132,8 @@ type BackupStatus struct {
 	Successor bool `json:"successor,omitempty"`
 	// First names the first backup of the stack, if that did not wait for the schedule or a user.
 	First string `json:"first,omitempty"`
+	// PrunedBefore is set if a user has given up the backups before this time.
+	PrunedBefore time.Time `json:"prunedBefore,omitzero"`
 	// Drops are the deletions that wait for a backup, and the latest ones that have ended.
 	Drops []Drop `json:"drops,omitempty"`
 
@@ -283,6 +285,19 @@ func (c *Client) CancelBackup(ctx context.Context) (BackupTask, error) {
 // VerifyBackup starts to read the latest backup against its checksums, and returns the task.
 func (c *Client) VerifyBackup(ctx context.Context) (BackupTask, error) {
 	return ask[BackupTask](ctx, c, "verify the latest backup", http.MethodPost, PathBackupVerify, struct{}{})
+}
+
+// PathBackupPrune takes a PruneRequest with POST, and answers with the new PrunedBefore.
+const PathBackupPrune = "/v1/backup/prune"
+
+// PruneRequest says how many of the latest backups stay.
+type PruneRequest struct {
+	Keep int `json:"keep"`
+}
+
+// PruneBackups lets servers without a bucket delete their older backups. It returns the time before which they go.
+func (c *Client) PruneBackups(ctx context.Context, req PruneRequest) (time.Time, error) {
+	return ask[time.Time](ctx, c, "delete older backups", http.MethodPost, PathBackupPrune, req)
 }
 
 // ListBackups returns the latest backups that the controllers have taken, the latest first.

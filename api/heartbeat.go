@@ -81,7 +81,7 @@ type NodeRecord struct {
 	EndpointLosses int `json:"endpointLosses,omitempty"`
 	// UnitsSeen is when the agent last saw its units. It is only set if that is long ago, so their states may be wrong.
 	UnitsSeen time.Time `json:"unitsSeen,omitzero"`
-	// FullDisks are the file systems that are nearly full.
+	// FullDisks are the file systems that are nearly full, or will soon be.
 	FullDisks []FullDisk `json:"fullDisks,omitempty"`
 	// Unreached are the addresses (host:port) of the instances from which the node's proxy gets no answer.
 	Unreached []string `json:"unreached,omitempty"`

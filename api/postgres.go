@@ -73,6 +73,8 @@ type PostgresCopy struct {
 	Node   string `json:"node"`
 	Zone   string `json:"zone"`
 	State  string `json:"state"`
+	// DiskFull is set while the disk with its data is full.
+	DiskFull bool `json:"diskFull,omitempty"`
 }
 
 // States of a PostgresCopy.

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
+	"devctl/internal/agent/disks"
 	"devctl/internal/agent/firststart"
 	"devctl/internal/agent/oldlogs"
 	"devctl/internal/agent/oomwatch"
@@ -167,8 +168,8 @@ func (a *agent) runParts(ctx context.Context, owned map[string]applied, certific
 	g.Go(func() error { return firstStarts.Run(ctx) })
 	// Each heartbeat reads them, so the one that ends a deployment has its kills.
 	a.board.reporter()(kind.Report{Fill: func(r *api.NodeRecord) { r.StopKills = stopkills.OfNode.Recent(time.Now()) }})
-	disks := diskWatch{places: diskPlaces(), tidy: a.systemd.tidy, report: a.board.reporter(), log: a.Log}
-	g.Go(func() error { return disks.run(ctx) })
+	diskWatch := disks.OfNode(a.Platform, a.systemd.startDaemon, a.board.reporter(), a.Log)
+	g.Go(func() error { return diskWatch.Run(ctx) })
 	if a.Platform.Facts().CoreOS {
 		g.Go(func() error { return followSSHKeys(ctx, a.etcd, a.Log, a.board.reporter()) })
 	}

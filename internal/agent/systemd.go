@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -164,13 +165,13 @@ func cancelRun(c *dbus.Conn, ctx context.Context, unit, mode string, done chan<-
 	return job, err
 }
 
-// tidy starts the deletion of devctl's leftovers. It needs its own unit, because the agent may not change podman's store.
-func (s *systemd) tidy(ctx context.Context) error {
-	const unit = "devctl-tidy.service"
+// startDaemon starts a subcommand of devctld in its own unit, outside the sandbox of the agent.
+func (s *systemd) startDaemon(ctx context.Context, args ...string) error {
+	unit := "devctl-" + strings.ReplaceAll(strings.Join(args, ""), "/", "-") + ".service"
 	return s.call(ctx, "start "+unit, func(ctx context.Context, c *dbus.Conn) error {
 		_, err := c.StartTransientUnitContext(ctx, unit, "fail", []dbus.Property{
-			dbus.PropDescription("Delete unused images"),
-			dbus.PropExecStart([]string{api.Daemon, "tidy"}, true),
+			dbus.PropDescription("devctld " + strings.Join(args, " ")),
+			dbus.PropExecStart(append([]string{api.Daemon}, args...), true),
 			{Name: "CollectMode", Value: godbus.MakeVariant("inactive-or-failed")},
 		}, nil)
 		return err

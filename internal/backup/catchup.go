@@ -73,7 +73,7 @@ func (c CatchUp) entries(ctx context.Context, kept []Info) error {
 	}
 	isLacking := func(e wal.Entry) bool { return !skipped[e.Name()] }
 	all := slices.Concat(own, lists.Filter(found, isLacking))
-	for _, e := range wal.Expired(all, pointsOf(kept), c.Rule.logHorizon()) {
+	for e := range c.Rule.expired(all, kept) {
 		skipped[e.Name()] = true
 	}
 	slices.SortFunc(all, func(a, b wal.Entry) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Number, b.Number)) })

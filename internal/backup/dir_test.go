@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/backup"
+	"devctl/internal/backup/wal"
+	"devctl/internal/base/lists"
 )
 
 // noKeys is the data file of a Redis without keys.
@@ -157,5 +160,57 @@ func TestLastCopiesStay(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, list(t, d)); diff != "" {
 		t.Errorf("the backups are (-want +got):\n%s", diff)
+	}
+}
+
+// TestBackupsThatAUserGivesUp has a rule that would keep all backups and the whole log.
+func TestBackupsThatAUserGivesUp(t *testing.T) {
+	t.Parallel()
+	d := backup.Dir(t.TempDir())
+	old, needed, recent := base(9), base(6), base(2)
+	unfinished := base(7)[:1] // the first base backup of another server
+	unfinished[0].Server = "shop"
+	for _, e := range slices.Concat(old, needed, recent, unfinished) {
+		err := d.AddEntry(t.Context(), e, []byte("entry"))
+		if err := errors.Join(err, os.Chtimes(filepath.Join(string(d), backup.LogIndexDir, e.Name()), e.Time, e.Time)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	day := func(ago int) time.Time { return time.Now().AddDate(0, 0, -ago).Truncate(time.Second) }
+	var names []string
+	for ago := 5; ago > 0; ago-- {
+		i := backup.Info{Name: backup.Name(day(ago)), Time: day(ago)}
+		uploads := backup.Volume{Name: "uploads", Size: int64(len(noKeys))}
+		if ago < 4 { // it builds on the second one
+			uploads.Needs = names[1:2]
+		}
+		i.Volumes = []backup.Volume{uploads}
+		_, err := d.Write(t.Context(), i.Name, 0, strings.NewReader(noKeys))
+		if err := errors.Join(err, d.Finish(t.Context(), i)); err != nil {
+			t.Fatal(err)
+		}
+		names = append(names, i.Name)
+	}
+
+	for _, step := range []struct {
+		since   time.Time
+		backups []string
+		entries []wal.Entry
+	}{
+		{day(3).Add(time.Hour), []string{names[4], names[3], names[1]}, slices.Concat(unfinished, needed, recent)},
+		{day(0), []string{names[4], names[1]}, slices.Concat(unfinished, recent)},
+	} {
+		if err := d.PruneAgain(backup.Rule{Keep: 28, Age: 30 * 24 * time.Hour, Since: step.since}); err != nil {
+			t.Fatal(err)
+		}
+		if got := lists.Map(list(t, d), func(i backup.Info) string { return i.Name }); !slices.Equal(got, step.backups) {
+			t.Errorf("since %s, it has the backups %q, want %q", step.since, got, step.backups)
+		}
+		all, err := d.Entries(t.Context(), "")
+		got, want := lists.Union(lists.Map(all, wal.Entry.Name)), lists.Union(lists.Map(step.entries, wal.Entry.Name))
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("since %s, it has the entries %q (%v), want %q", step.since, got, err, want)
+		}
 	}
 }

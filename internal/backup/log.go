@@ -148,8 +148,7 @@ func (d Dir) pruneLog(rule Rule) error {
 	if err != nil {
 		return err
 	}
-	horizon := rule.logHorizon()
-	for _, e := range wal.Expired(wal.Select(names, ""), pointsOf(backups), horizon) {
+	for e, horizon := range rule.expired(wal.Select(names, ""), backups) {
 		if stored, err := os.Stat(d.entry(LogIndexDir, e)); err != nil || stored.ModTime().After(horizon) { // its writer chose the name
 			continue
 		}
@@ -160,8 +159,29 @@ func (d Dir) pruneLog(rule Rule) error {
 	return nil
 }
 
-// logHorizon returns since when all times can be restored.
-func (r Rule) logHorizon() time.Time { return time.Now().Add(-max(r.Age, minLogAge)) }
+// expired returns the entries that neither the rule nor one of the backups keeps. Each has the time since when all
+// times can be restored.
+func (r Rule) expired(all []wal.Entry, backups []Info) map[wal.Entry]time.Time {
+	out := map[wal.Entry]time.Time{}
+	horizon := time.Now().Add(-max(r.Age, minLogAge))
+	for _, e := range wal.Expired(all, pointsOf(backups), horizon) {
+		out[e] = horizon
+	}
+	if !r.Since.After(horizon) {
+		return out
+	}
+
+	based := map[wal.Archive]bool{} // the others may have the pieces of their first base backup
+	for _, e := range all {
+		based[e.Archive] = based[e.Archive] || e.Kind == wal.Base && !e.Time.After(r.Since)
+	}
+	for _, e := range wal.Expired(all, pointsOf(backups), r.Since) {
+		if based[e.Archive] {
+			out[e] = r.Since
+		}
+	}
+	return out
+}
 
 func pointsOf(backups []Info) (points []wal.Point) {
 	for _, b := range backups {

@@ -19,6 +19,8 @@ const BucketDays = 28
 type Rule struct {
 	Keep int           // the latest ones stay
 	Age  time.Duration // those that were stored more recently stay too, so new backups cannot push them out
+	// Since is set if a user has given up the backups before it. They only stay as a last copy, or if another needs them.
+	Since time.Time
 }
 
 // RuleOf returns the rule for a schedule. A backup stays until shortly before the schedule replaces it, or else a day.
@@ -29,8 +31,8 @@ func RuleOf(spec api.BackupSpec) Rule {
 // Prune removes the backups that the rule does not keep. The one that was just added stays, even if its clock was wrong.
 func (d Dir) Prune(rule Rule, added string) error { return d.pruneAt(time.Now(), rule, added) }
 
-// pruneAgain repeats the last Prune with a rule that may be stricter. No backup expires because time has passed since.
-func (d Dir) pruneAgain(rule Rule) error {
+// PruneAgain repeats the last Prune with a rule that may be stricter. No backup expires because time has passed since.
+func (d Dir) PruneAgain(rule Rule) error {
 	all, err := d.List()
 	if err != nil {
 		return err
@@ -86,7 +88,8 @@ func (r Rule) kept(all []Info, isRecent func(Info) bool) map[string]bool {
 
 	newer := 0 // a backup of replaced data pushes no other one out
 	for _, i := range all {
-		if newer < newest || isRecent(i) {
+		begun, _ := Begun(i.Name) // a Dir only lists valid names
+		if newer == 0 || (newer < newest || isRecent(i)) && !begun.Before(r.Since) {
 			stays[i.Name] = true
 		}
 		if !i.Replaced {

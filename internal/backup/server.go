@@ -71,7 +71,7 @@ func (s server) write(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if !s.dir.started(r.PathValue("name")) { // a stricter rule frees a full disk; finish reports an error
-		_ = s.dir.pruneAgain(s.rule)
+		_ = s.dir.PruneAgain(s.rule)
 	}
 	file, err := s.dir.Write(r.Context(), r.PathValue("name"), number, r.Body)
 	if err != nil {

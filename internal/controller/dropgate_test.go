@@ -29,6 +29,7 @@ var routesWithoutDrop = map[string]string{
 	"POST " + api.PathExec:              "a command writes like any client, and a closed server refuses it",
 	"POST " + api.PathRedisImport:       "it writes keys like any client, and devctl exports the present ones first",
 	"POST " + api.PathClusterImport:     "as for a Redis server",
+	"POST " + api.PathBackupPrune:       "the latest backup stays, with all that it needs",
 	"POST " + api.PathRestore:           "as for an import into the Redis Cluster",
 	"POST " + api.PathKeys:              "as for an import into the Redis Cluster",
 	"POST " + api.PathArchive:           "it refuses a service that has data",

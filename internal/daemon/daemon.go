@@ -21,6 +21,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent"
+	"devctl/internal/agent/disks"
 	"devctl/internal/agent/oldlogs"
 	"devctl/internal/base/version"
 	"devctl/internal/controller"
@@ -37,7 +38,9 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
   setup         prepare the node, once per boot
   agent         join, beat, and run the assigned units
   image         load a container image from the stack's bucket (clouds)
-  tidy          delete the images that no unit needs, when a disk is nearly full
+  tidy          delete the images, snapshots and logs that a nearly full disk can spare
+  keep-reserve FOLDER, release-reserve FOLDER
+                create the reserve on the disk with a folder, or free its first half
   disk          mount the disk for volumes (data nodes on clouds)
   etcd-disk     mount the disk for etcd (a single main node on clouds)
   etcd-prepare  decide how etcd starts (main nodes)
@@ -72,7 +75,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	switch {
 	case ofKind:
 		wanted = len(strings.Fields(command.Use))
-	case len(args) > 0 && (args[0] == "ended" || args[0] == "old-logs" || args[0] == "install"):
+	case len(args) > 0 && slices.Contains([]string{"ended", "old-logs", "install", "keep-reserve", "release-reserve"}, args[0]):
 		wanted = 2
 	case slices.Equal(args, []string{"uninstall", "--yes"}):
 		wanted = 2
@@ -104,7 +107,11 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	case "check-snippets":
 		run = checkSnippets
 	case "tidy":
-		run = tidyImages
+		run = tidy
+	case "keep-reserve":
+		run = func(context.Context, getter, *slog.Logger) error { return disks.ReserveIn(args[1]).Keep() }
+	case "release-reserve":
+		run = func(context.Context, getter, *slog.Logger) error { return disks.ReserveIn(args[1]).Release() }
 	case "disk":
 		run = mountDisk
 	case "etcd-disk":

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/agent/disks"
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/repairs"
 	"devctl/internal/image/imageload"
@@ -50,10 +51,11 @@ func loadImage(ctx context.Context, get getter, log *slog.Logger) error {
 	}
 }
 
-// tidyImages deletes devctl's images that no unit names, also the earlier version of each service.
-func tidyImages(ctx context.Context, _ getter, log *slog.Logger) error {
+// tidy deletes what devctl can spare. Its images go last, because podman needs some space for that. They are those that
+// no unit names, also the earlier version of each service.
+func tidy(ctx context.Context, _ getter, log *slog.Logger) error {
 	loader := imageload.Loader{Podman: "podman", Dir: api.ImageArchives, Units: units.Dir + "/*.service", Log: log}
-	return loader.Tidy(ctx)
+	return errors.Join(disks.Tidy(ctx), loader.Tidy(ctx))
 }
 
 // newLoader returns a loader for the stack's bucket, or for the folders of its main nodes.

@@ -73,6 +73,7 @@ type BackupAPI interface {
 	Drops(ctx context.Context) ([]api.Drop, error)
 	NoteImport(ctx context.Context) error
 	VerifyBackup(ctx context.Context) (api.BackupTask, error)
+	PruneBackups(ctx context.Context, req api.PruneRequest) (time.Time, error)
 	ListBackups(ctx context.Context) ([]api.Backup, error)
 	SetBackupKey(ctx context.Context, key string) (api.BackupTask, error)
 	SetWrappedKey(ctx context.Context, key api.WrappedKey) error

@@ -103,14 +103,21 @@ func RestoredRoles(s api.PostgresServer) map[string]string {
 // WayToPrimary says what gives a server without a primary a new one. command returns the whole command for its
 // arguments. It is called once for each command in the text, in their order.
 func WayToPrimary(s api.PostgresServer, command func(args string) string) string {
-	var down []string
+	var down, full []string
 	for _, one := range s.Copies {
+		if one.DiskFull {
+			full = append(full, one.Node)
+		}
 		if one.State == api.CopyDown {
 			down = append(down, one.Node)
 		}
 	}
+
 	logs := "logs " + s.Service()
 	switch {
+	case len(full) > 0 && (len(full) == len(s.Copies) || len(down) == len(s.Copies)):
+		return fmt.Sprintf("the disk of %s is full; it starts again with all its data when there is room, see how: %s",
+			strings.Join(full, ", "), command("status"))
 	case s.Founder > 0:
 		return "see why: " + command(logs)
 	case len(down) == 0:

@@ -113,7 +113,16 @@ func TestRestoredRoles(t *testing.T) {
 func TestWayToPrimary(t *testing.T) {
 	t.Parallel()
 	const down, syncing = api.CopyDown, api.CopySyncing
+	crashed, starting, survivors := withCopies(down, down), withCopies(syncing), withCopies(down, syncing)
+	crashed.Copies[1].DiskFull = true
+	starting.Copies[0].DiskFull = true
+	survivors.Copies[0].DiskFull = true
+	const room = " is full; it starts again with all its data when there is room, see how: devctl status"
 	for want, s := range map[string]api.PostgresServer{
+		"the disk of main-2" + room: crashed,
+		"the disk of main-1" + room: starting,
+
+		"on main-1; if that lasts, promote the best survivor: devctl postgres promote shop":         survivors,
 		"on main-1, main-3; if that lasts, promote the best survivor: devctl postgres promote shop": withCopies(down, syncing, down),
 
 		"if no member takes over, run: devctl postgres promote shop": withCopies(syncing, syncing),

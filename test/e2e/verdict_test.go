@@ -97,7 +97,7 @@ func (s *shop) fillingDisk(t *testing.T, _ *stack) {
 	s.must(t, "redis", "send", "--to", queue, "SET", "greeting", "hello")
 
 	onNode(fmt.Sprintf(leaveFree, 200))
-	s.hasVerdict(t, api.VerdictDegraded, "the disk of "+small.Name+" is nearly full", "iB of volumes", "MiB of databases") // about 1 GiB
+	s.hasVerdict(t, api.VerdictDegraded, "the disk of "+small.Name+" is nearly full", "(volume uploads ", "PostgreSQL server shop ")
 	poll.Until(t, "the unused image is gone", func() error {
 		if images := onNode("podman images"); strings.Contains(images, "gone") {
 			return fmt.Errorf("the node has:\n%s", images)

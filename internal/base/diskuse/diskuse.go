@@ -36,6 +36,18 @@ func On(ctx context.Context, device uint64, folders []string) (bytes int64) {
 	return bytes
 }
 
+// Space returns the size of the file system with a folder, and how much of it is free. Neither counts what only root may
+// use. Both are 0 if the folder does not exist.
+func Space(folder string) (size, free int64) {
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(folder, &disk); err != nil {
+		return 0, 0
+	}
+	used := int64(disk.Blocks-disk.Bfree) * int64(disk.Bsize)
+	free = int64(disk.Bavail) * int64(disk.Bsize)
+	return used + free, free
+}
+
 // FileSystem returns the number of the device that has a folder.
 func FileSystem(folder string) (device uint64, exists bool) {
 	var stat syscall.Stat_t

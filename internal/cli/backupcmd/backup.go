@@ -45,7 +45,7 @@ The controllers take backups as devctl:backups says:
   devctl backup list
   devctl backup restore --latest`,
 	}, newBackupCreateCommand(sess), newBackupSaveCommand(sess), newBackupListCommand(sess), newBackupFilesCommand(sess),
-		newBackupRestoreCommand(sess),
+		newBackupRestoreCommand(sess), newBackupPruneCommand(sess),
 		newBackupCheckCommand(sess), newBackupExportCommand(sess), newBackupVerifyCommand(sess), newBackupCancelCommand(sess))
 }
 

@@ -112,6 +112,11 @@ func (c *fakeCluster) CancelBackup(ctx context.Context) (api.BackupTask, error) 
 
 func (c *fakeCluster) VerifyBackup(ctx context.Context) (api.BackupTask, error) { return c.Backup(ctx) }
 
+func (c *fakeCluster) PruneBackups(_ context.Context, req api.PruneRequest) (time.Time, error) {
+	c.Listed = c.Listed[:min(req.Keep, len(c.Listed))]
+	return Time, c.Refuse
+}
+
 func (c *fakeCluster) ListBackups(context.Context) ([]api.Backup, error) { return c.Listed, nil }
 
 func (c *fakeCluster) Restore(_ context.Context, req api.RestoreRequest) (api.BackupTask, error) {

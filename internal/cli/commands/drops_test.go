@@ -14,6 +14,7 @@ var droppingCommands = []string{"destroy", "postgres delete", "redis delete", "v
 
 // commandsWithoutDrop have a name that suggests a loss. Each has its reason to need no drop.
 var commandsWithoutDrop = map[string]string{
+	"backup prune":          "the latest backup stays, with all that it needs",
 	"env delete":            "the data of environments is temporary",
 	"volume import":         "the replaced files stay in another volume, until `volume delete` drops that",
 	"postgres import":       "the server's archive has the replaced database",

@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/api/mainlink"
 	"devctl/internal/backup"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/diskuse"
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds/kind"
@@ -21,6 +21,13 @@ import (
 
 // keptOnDisks reports whether the main nodes keep the stack's backups and snapshots, and not a bucket.
 func keptOnDisks(s state.State) bool { return s.Deployment != nil && s.Deployment.Backups.Folder == "" }
+
+// ruleOf returns which backups stay on the main nodes.
+func ruleOf(s state.State) backup.Rule {
+	rule := backup.RuleOf(s.Deployment.Backups)
+	rule.Since = kind.Backups.In(s.Values).PrunedBefore
+	return rule
+}
 
 func (f Files) backups(w http.ResponseWriter, r *http.Request) error {
 	s, err := f.Look(r.Context())
@@ -30,7 +37,7 @@ func (f Files) backups(w http.ResponseWriter, r *http.Request) error {
 	if !keptOnDisks(s) { // there is no rule for the folder
 		return kind.Refuse(http.StatusConflict, "", "the stack does not keep its backups on %s", f.Self.Name)
 	}
-	store := backup.Handler(f.Backups, backup.RuleOf(s.Deployment.Backups))
+	store := backup.Handler(f.Backups, ruleOf(s))
 	http.StripPrefix(mainlink.Backups, store).ServeHTTP(w, r)
 	return nil
 }
@@ -73,21 +80,28 @@ type checks struct {
 }
 
 // KeepBackups gives this node the backups that it has missed, and repairs its damaged ones, until ctx ends.
-// It starts when it or another node joins.
+// It starts when it or another node joins. It also deletes those that a user has given up.
 func (f Files) KeepBackups(ctx context.Context) error {
 	retry := backoff.Backoff{Min: peersLook, Max: catchUpEvery}
 	next := checks{since: time.Now().Add(-catchUpEvery), allDue: time.Now().Add(repairAgain)} // not during a boot
 	var asked []string
-	var due time.Time
+	var due, pruned time.Time
 
 	for {
 		s, err := f.Look(ctx)
+		if err == nil && keptOnDisks(s) && !ruleOf(s).Since.Equal(pruned) {
+			pruned = ruleOf(s).Since
+			if err := f.Backups.PruneAgain(ruleOf(s)); err != nil { // the next backup tries again
+				f.Log.Warn("cannot delete the older backups", "error", err)
+			}
+		}
+
 		live, _ := s.Around()
 		peers := f.peers(live, mainlink.Backups)
 		isDue := time.Now().After(due) || !slices.Equal(peers, asked)
 		if err == nil && keptOnDisks(s) && len(peers) > 0 && isDue {
 			pause := catchUpEvery
-			if err := f.catchUp(ctx, s.Deployment.Backups, peers, &next); err == nil {
+			if err := f.catchUp(ctx, ruleOf(s), peers, &next); err == nil {
 				retry.Reset()
 			} else if ctx.Err() == nil {
 				pause = retry.Next()
@@ -108,7 +122,7 @@ func (f Files) KeepBackups(ctx context.Context) error {
 	}
 }
 
-func (f Files) catchUp(ctx context.Context, spec api.BackupSpec, peers []string, next *checks) error {
+func (f Files) catchUp(ctx context.Context, rule backup.Rule, peers []string, next *checks) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	cipher, err := f.logCipher(ctx)
@@ -116,7 +130,7 @@ func (f Files) catchUp(ctx context.Context, spec api.BackupSpec, peers []string,
 		return fmt.Errorf("read the key for backups: %w", err)
 	}
 	work := backup.CatchUp{
-		Dir: f.Backups, Rule: backup.RuleOf(spec), Peers: backup.ReplicasAt(lists.Map(peers, f.backupsAt)),
+		Dir: f.Backups, Rule: rule, Peers: backup.ReplicasAt(lists.Map(peers, f.backupsAt)),
 		Cipher: cipher, Room: f.room,
 	}
 	f.repair(ctx, work, next) // first, because a damaged description would stop the rest
@@ -158,13 +172,13 @@ func (f Files) logCipher(ctx context.Context) (backup.LogCipher, error) {
 
 // room keeps old backups from filling a disk that the databases share: a twentieth of it must stay free.
 func (f Files) room(size int64) error {
-	var disk syscall.Statfs_t
 	dir := string(f.Backups)
-	for syscall.Statfs(dir, &disk) != nil && dir != filepath.Dir(dir) { // the first backup creates the folder
+	total, free := diskuse.Space(dir)
+	for total == 0 && dir != filepath.Dir(dir) { // the first backup creates the folder
 		dir = filepath.Dir(dir)
+		total, free = diskuse.Space(dir)
 	}
-	spare := (int64(disk.Bavail) - int64(disk.Blocks/20)) * int64(disk.Bsize)
-	if size > spare {
+	if size > free-total/20 {
 		return fmt.Errorf("the disk of %s is nearly full", f.Backups)
 	}
 	return nil

@@ -158,12 +158,14 @@ func TestVerdict(t *testing.T) {
 		"a disk fills": {change: func(s *state.State) {
 			for _, node := range []string{"worker-1", "worker-2"} { // local nodes share it
 				controllertest.Record(s, node).FullDisks = []api.FullDisk{{
-					Folder: "/var/lib/devctl", Size: 20 * gib, Free: gib,
-					Contents: &api.DiskContents{Volumes: gib, Images: 5 * gib, Logs: 1 << 20},
+					Folder: "/var/lib/devctl", Size: 20 * gib, Free: gib, Used: 19 * gib,
+					Parts: []api.DiskPart{
+						{Kind: api.DiskVolume, Size: gib}, {Kind: api.DiskImages, Size: 5 * gib}, {Kind: api.DiskLogs, Size: 1 << 20},
+					},
 				}}
 			}
 		}, verdict: api.VerdictDegraded, first: "the disk of worker-1, worker-2 is nearly full: 1.0 GiB of 20.0 GiB free in " +
-			"/var/lib/devctl; it holds 10.0 GiB of images, 7.0 GiB of other files, 2.0 GiB of volumes; free space"},
+			"/var/lib/devctl (images 10.0 GiB, other files 7.0 GiB, other volumes 2.0 GiB); find the other files"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -30,7 +30,7 @@ const (
 	dataSuffix = ".db"
 )
 
-// Dir is a folder of snapshots. One process writes to it. Any number may read it.
+// Dir is a folder of snapshots. One process writes to it. Any number may read it, or Trim it.
 type Dir string
 
 // Data returns the name of a snapshot's file in a Dir.
@@ -152,6 +152,24 @@ func Sort(all []Info) {
 	slices.SortFunc(all, func(a, b Info) int { return strings.Compare(b.Name, a.Name) })
 }
 
+// Trim removes all but the latest snapshots. Those with a date in the future stay, and do not count.
+func (d Dir) Trim(keep int, now time.Time) error {
+	all, err := d.List()
+	if err != nil {
+		return err
+	}
+
+	all = slices.DeleteFunc(all, func(s Info) bool { return s.Time.After(now) })
+	for _, old := range all[min(keep, len(all)):] {
+		for _, file := range []string{d.info(old.Name), filepath.Join(string(d), Data(old.Name))} { // the description first
+			if err := os.RemoveAll(file); err != nil {
+				return fmt.Errorf("remove an old snapshot: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
 // prune removes the oldest snapshots, and what interrupted writes have left. Those with a later date than the added one count as the
 // oldest, because a clock was wrong.
 func (d Dir) prune(added string) error {
@@ -170,7 +188,7 @@ func (d Dir) prune(added string) error {
 			continue
 		}
 		// Remove the description first, because a snapshot with a description is complete.
-		if err := os.Remove(d.info(s.Name)); err != nil {
+		if err := os.RemoveAll(d.info(s.Name)); err != nil {
 			return fmt.Errorf("remove an old snapshot: %w", err)
 		}
 	}
@@ -182,7 +200,7 @@ func (d Dir) prune(added string) error {
 		if e.IsDir() || keep[strings.TrimSuffix(e.Name(), dataSuffix)] {
 			continue
 		}
-		if err := os.Remove(filepath.Join(string(d), e.Name())); err != nil {
+		if err := os.RemoveAll(filepath.Join(string(d), e.Name())); err != nil {
 			return fmt.Errorf("remove an old snapshot: %w", err)
 		}
 	}

@@ -142,6 +142,14 @@ func TestDirKeepsTheLatest(t *testing.T) {
 	if all, err = dir.List(); err != nil || len(all) != snapshot.Keep || all[len(all)-1].Revision != 100 || all[len(all)-2].Revision != 101 {
 		t.Errorf("after the clock went back: %+v, %v", all, err)
 	}
+
+	if err := dir.Trim(1, at(1)); err != nil {
+		t.Fatal(err)
+	}
+	all, err = dir.List()
+	if err != nil || all[len(all)-1].Revision != 101 || len(names(t, place)) != snapshot.Keep {
+		t.Errorf("after Trim: %+v, %v", all, err)
+	}
 }
 
 func TestDescriptionOfAnotherSnapshot(t *testing.T) {

@@ -11,11 +11,14 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/diskuse"
 )
 
 const (
 	// keepUnused is how long a file stays after it was last needed. It also covers a deployment that still uploads.
 	keepUnused = 24 * time.Hour
+	// keepUnusedIfLow takes its place on a nearly full disk.
+	keepUnusedIfLow = time.Hour
 	// keepOwn is how many versions of each of devctl's images stay at any age. No deployment names etcd's image, or
 	// those of an unfinished upgrade.
 	keepOwn = 2
@@ -52,6 +55,11 @@ func (d Dir) prune() error {
 	if err != nil {
 		return err
 	}
+	age := keepUnused
+	if size, free := diskuse.Space(string(d)); (api.FullDisk{Size: size, Free: free}).Low() {
+		age = keepUnusedIfLow
+	}
+
 	used, versions := map[string]bool{}, map[string]int{}
 	for _, file := range all {
 		if isIndex := validKey.MatchString(file.key) && strings.HasSuffix(file.key, ".tar.gz"); !isIndex {
@@ -60,7 +68,7 @@ func (d Dir) prune() error {
 		name := file.key[:strings.LastIndex(file.key, "-")+1]
 		versions[name]++
 		if isLatestOwn := path.Dir(file.key) == api.BucketImages && versions[name] <= keepOwn; !isLatestOwn {
-			if err := d.deleteIfOld(file.key); err != nil {
+			if err := d.deleteIfOld(file.key, age); err != nil {
 				return err
 			}
 		}
@@ -71,16 +79,16 @@ func (d Dir) prune() error {
 	}
 	for _, file := range all {
 		if !used[file.key] {
-			err = errors.Join(err, d.deleteIfOld(file.key))
+			err = errors.Join(err, d.deleteIfOld(file.key, age))
 		}
 	}
 	return err
 }
 
 // deleteIfOld reads the time again, because a deployment may just have asked for the file.
-func (d Dir) deleteIfOld(key string) error {
+func (d Dir) deleteIfOld(key string, age time.Duration) error {
 	file := filepath.Join(string(d), key)
-	if info, err := os.Stat(file); err != nil || time.Since(info.ModTime()) < keepUnused {
+	if info, err := os.Stat(file); err != nil || time.Since(info.ModTime()) < age {
 		return nil
 	}
 	return os.RemoveAll(file)

@@ -44,6 +44,7 @@ func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
 		{Method: http.MethodPost, Path: api.PathBackupCancel, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postCancel)},
 		{Method: http.MethodPost, Path: api.PathBackupImport, Role: api.Operator, Changes: kind.NoData, Handle: k.WithState(k.postImport)},
 		{Method: http.MethodPost, Path: api.PathBackupVerify, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postVerify)},
+		{Method: http.MethodPost, Path: api.PathBackupPrune, Role: api.Admin, Changes: kind.ProjectData, Handle: httpbody.WithJSON(k.postPrune)},
 		{Method: http.MethodPost, Path: api.PathDrops, Role: api.Admin, Changes: kind.ProjectData, Handle: k.WithState(k.postDrop)},
 		{Method: http.MethodGet, Path: api.PathDrops, Role: api.Viewer, Handle: k.WithState(getDrops)},
 		{Method: http.MethodGet, Path: api.PathBackupList, Role: api.Viewer, Handle: k.WithState(k.getList)},

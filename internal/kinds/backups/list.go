@@ -25,6 +25,8 @@ func (s state) listed(earlier []api.Backup) []api.Backup {
 	}
 	all := append([]api.Backup{*last}, slices.DeleteFunc(earlier, func(b api.Backup) bool { return b.Name == last.Name })...)
 	if s.Deployment.Backups.Folder == "" {
+		oldest := backup.Name(s.backups.PrunedBefore) // names sort by time
+		all = slices.DeleteFunc(all, func(b api.Backup) bool { return b.Name < oldest && b.Name != last.Name })
 		return all[:min(len(all), max(1, s.Deployment.Backups.Keep), maxListed)]
 	}
 

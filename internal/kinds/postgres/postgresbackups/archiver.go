@@ -300,11 +300,16 @@ func (a *archiver) extend(ctx context.Context, s kind.State, one postgresservers
 	latest, _ := api.PostgresBackups{Archive: one.Archive, Ranges: a.ranges}.Latest()
 	distrusted := a.lastBase.Before(kind.Backups.In(s.Values).FullFrom(now))
 	nightly := backups.NightAt(s.Deployment.Backups, now).Advances(a.lastBase, a.lastBase.Add(baseEvery))
+	primary, _ := one.Primary()
 	switch due := a.broken || distrusted || nightly || now.Sub(a.lastBase).Abs() >= baseEvery; {
 	case !due && a.base == nil:
 		if a.baseErr = nil; now.Sub(a.lastBase) > baseRetry { // gaps that repeat must not cause one base backup after the other
 			a.basePause.Reset()
 		}
+	case a.base == nil && primary.DiskFull: // it would take the reserve; with room, it must not wait for a long pause
+		a.baseErr = fmt.Errorf("take a base backup: the disk of %s is full", primary.Node)
+		a.nextBase = time.Time{}
+		a.basePause.Reset()
 	case a.base == nil && time.Now().After(a.nextBase):
 		done, codec := make(chan error, 1), a.codec
 		a.base = done

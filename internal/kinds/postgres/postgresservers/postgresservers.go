@@ -167,6 +167,7 @@ func Observe(ctx context.Context, c kind.Controller, now kind.State, s *Server) 
 			state = api.CopySyncing
 		}
 		s.Copies[i].State = state
+		s.Copies[i].DiskFull = node.HasFullDisk()
 	}
 	return cluster, nil
 }

@@ -11,11 +11,14 @@ import (
 	"time"
 
 	"devctl/internal/base/backoff"
+	"devctl/internal/kinds/backups/nodejob"
 )
 
 const (
 	// abandonedAfter is how long unpacked files wait for the step that puts them in place.
 	abandonedAfter = 24 * time.Hour
+	// abandonedIfFull takes its place on a disk without room for any job.
+	abandonedIfFull = time.Hour
 	// trash is where work files wait for their deletion. No volume's name starts with a dot.
 	trash = ".trash"
 )
@@ -23,14 +26,18 @@ const (
 // keepTidy deletes what interrupted jobs have left, until ctx ends.
 func (n *node) keepTidy(ctx context.Context) {
 	for {
+		age := abandonedAfter
+		if nodejob.Disk(n.dir).Full() {
+			age = abandonedIfFull
+		}
 		n.busy.Lock()
-		n.dropWork(time.Now().Add(-abandonedAfter))
+		n.dropWork(time.Now().Add(-age))
 		n.busy.Unlock()
 
 		if err := os.RemoveAll(n.work(trash, "")); err != nil {
 			n.log.Warn("cannot delete old work files", "error", err)
 		}
-		if backoff.Sleep(ctx, time.Hour) != nil {
+		if backoff.Sleep(ctx, time.Minute) != nil {
 			return
 		}
 	}
