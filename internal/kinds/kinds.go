@@ -127,7 +127,9 @@ func Grown(d api.Target, s api.Service) int {
 func Balances(a api.Assignment) bool { return balancer.Runs(a) }
 
 // Adapt returns an assignment without what this node cannot run, and the reason, which becomes the unit's message.
-func Adapt(a api.Assignment) (_ api.Assignment, reason string) { return routes.Adapt(a) }
+func Adapt(a api.Assignment) (_ api.Assignment, reason string) {
+	return routes.Adapt(rediscluster.Adapt(a))
+}
 
 // ServiceOf returns the service that an assignment is part of. Units that only load an image name none.
 func ServiceOf(a api.Assignment) string {

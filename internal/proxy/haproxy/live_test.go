@@ -71,7 +71,7 @@ func startRedis(t *testing.T, spec api.RedisSpec, network string) api.RedisStatu
 		if err := os.MkdirAll(place.Replace(dirs[0].Path), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		for _, f := range files {
+		for _, f := range cluster.WithoutDiscovery(files) {
 			write(t, place.Replace(f.Path), place.Replace(fill(f.Content)))
 		}
 		program.Start(t, "redis-server", place.Replace(files[0].Path))

@@ -62,6 +62,9 @@ func TestUsers(t *testing.T) {
 	poll.Until(t, "the cluster serves", func() error {
 		return s.as(appCreds).Set(t.Context(), "key", "value", 0).Err()
 	})
+	if _, err := s.monitor(); err != nil {
+		t.Fatal(err)
+	}
 	cluster := []string{"CLUSTER INFO", "CLUSTER NODES", "CLUSTER SLOTS", "CLUSTER SHARDS", "CLUSTER MYID", "CLUSTER KEYSLOT key"}
 	dangerous := []string{"SHUTDOWN NOSAVE", "ACL LIST", "FLUSHALL", "FLUSHDB", "KEYS *", "MONITOR",
 		"REPLICAOF NO ONE", "SAVE", "MODULE LIST", "MIGRATE 127.0.0.1 1 key 0 1", "CLIENT KILL TYPE normal", "CLUSTER RESET HARD", "CLUSTER FLUSHSLOTS"}

@@ -206,14 +206,19 @@ func (l *Local) Check(ctx context.Context, creds redis.Credentials) (api.RedisIn
 }
 
 // show lets the member send clients to the hosts that the members announce, as soon as all of them announce one. Redis itself would
-// send clients nowhere if it does not know the host of a shard.
+// send clients nowhere if it does not know the host of a shard. It also lets the member list the shards once it knows them.
 func (l *Local) show(ctx context.Context, client *redis.Client, seen observation) error {
 	all := seen.self.host != "" && !slices.ContainsFunc(seen.nodes, func(n node) bool { return len(n.slots) > 0 && n.host == "" })
 	kind := "ip"
 	if all {
 		kind = "hostname"
 	}
-	return l.hosts.change(ctx, client, seen, all, redis.Command{"CONFIG", "SET", endpointType, kind})
+	err := l.hosts.change(ctx, client, seen, all, redis.Command{"CONFIG", "SET", endpointType, kind})
+
+	if err == nil && seen.readyForDiscovery() {
+		_, err = client.Do(ctx, allowDiscovery()...)
+	}
+	return err
 }
 
 // admitTime is how long replicas may ask a member for a copy that it does not have.

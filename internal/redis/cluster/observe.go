@@ -27,6 +27,8 @@ type observation struct {
 	fence  int   // its value of fenceSetting
 	open   bool  // it has a complete copy and may serve it to others
 
+	hidesShards bool // clients may not ask it for the shards
+
 	tookOver bool   // since it started it was a replica, and then took over
 	stuck    string // why it cannot write its log and rejects writes; "" while it can
 
@@ -37,7 +39,13 @@ type observation struct {
 // observe asks one member for everything at once.
 func observe(ctx context.Context, c *redis.Client) (observation, error) {
 	replies, err := c.Do(ctx,
-		redis.Command{"CLUSTER", "NODES"}, redis.Command{"CLUSTER", "INFO"}, redis.Command{"INFO", "server", "replication", "persistence", "memory"}, redis.Command{"DBSIZE"}, mayCopy())
+		redis.Command{"CLUSTER", "NODES"},
+		redis.Command{"CLUSTER", "INFO"},
+		redis.Command{"INFO", "server", "replication", "persistence", "memory"},
+		redis.Command{"DBSIZE"},
+		mayCopy(),
+		mayDiscover(),
+	)
 	if err != nil {
 		return observation{}, err
 	}
@@ -50,7 +58,8 @@ func observe(ctx context.Context, c *redis.Client) (observation, error) {
 		open:   replies[4] == "OK",
 		linkUp: info["master_link_status"] == "up" && info["master_sync_in_progress"] == "0",
 
-		tookOver: info["second_repl_offset"] != "-1",
+		hidesShards: replies[5] != "OK",
+		tookOver:    info["second_repl_offset"] != "-1",
 	}
 	o.used = info.Number("used_memory") - info.Number("mem_not_counted_for_evict")
 	// used_memory_dataset lacks the tables of the keys, which move with them.

@@ -27,6 +27,9 @@ func TestOpenCluster(t *testing.T) {
 	c := goredis.NewClient(&goredis.Options{Addr: s.address, Protocol: 2, Dialer: elsewhere.DialContext})
 	defer c.Close()
 	poll.Until(t, "the cluster serves", func() error { return c.Set(ctx, "test_key-0", "000", 0).Err() })
+	if _, err := s.monitor(); err != nil {
+		t.Fatal(err)
+	}
 
 	const setting = "cluster-require-full-coverage"
 	for _, tc := range []struct {

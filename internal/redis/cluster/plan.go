@@ -27,7 +27,8 @@ func (p *picture) plan() []step {
 	case !p.formed:
 		return p.form()
 	default:
-		steps := slices.Concat(p.failover(), p.promote(), p.join(), p.assign(), p.open(), p.replicate(), p.handOver(), p.reclaim(), p.agree(), p.forget())
+		steps := slices.Concat(p.failover(), p.promote(), p.join(), p.assign(), p.open(), p.replicate(), p.handOver(),
+			p.reclaim(), p.agree(), p.forget(), p.startDiscovery())
 		if len(steps) == 0 { // an election fails while members meet
 			steps = p.relieve()
 		}

@@ -78,7 +78,7 @@ func newServer(t *testing.T, root string, spec api.RedisSpec, shard int, node, a
 	s := &server{t: t, address: fmt.Sprintf("%s:%d", address, api.RedisPort(shard)), data: place.Replace(dirs[0].Path)}
 	s.program = program.Of(t, spec.Engine)
 	s.log = filepath.Join(base, fmt.Sprintf("redis-%d.log", shard))
-	for _, f := range files {
+	for _, f := range WithoutDiscovery(files) {
 		path := place.Replace(f.Path)
 		if strings.HasSuffix(path, ".conf") {
 			s.conf = path

@@ -124,6 +124,14 @@ func (a *nodeAgent) logProblems(wrong map[int]error) {
 	}
 }
 
+// Adapt returns an assignment with the files with which its member starts, if it has one.
+func Adapt(a api.Assignment) api.Assignment {
+	if a.Shard > 0 {
+		a.Files = cluster.WithoutDiscovery(a.Files)
+	}
+	return a
+}
+
 // probe returns the probe of a member.
 func probe(node api.Identity, a api.Assignment) liveness.Probe {
 	if a.Shard == 0 {
