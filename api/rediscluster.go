@@ -19,6 +19,28 @@ func RedisPort(shard int) int { return 7100 + shard }
 // RedisBusPort returns the port at which the members of a shard talk to other members.
 func RedisBusPort(shard int) int { return RedisPort(shard) + 10000 }
 
+// RedisMemberPorts returns the ports that the members of a shard announce to clients if these connect through the endpoint.
+// Each member has its own. At the endpoint, all of them lead to the shard's primary, like its RedisPort.
+func RedisMemberPorts(shard int) PortRange {
+	const before, count = 17200, 4
+	return PortRange{First: before + count*(shard-1) + 1, Last: before + count*shard}
+}
+
+// AllRedisMemberPorts returns the RedisMemberPorts of the shards from 1 to shards.
+func AllRedisMemberPorts(shards int) PortRange {
+	return PortRange{First: RedisMemberPorts(1).First, Last: RedisMemberPorts(shards).Last}
+}
+
+// RedisShardPorts returns each port of the endpoint that leads to the primary of a shard.
+func RedisShardPorts(shard int) []int {
+	ports := []int{RedisPort(shard)}
+	members := RedisMemberPorts(shard)
+	for port := members.First; port <= members.Last; port++ {
+		ports = append(ports, port)
+	}
+	return ports
+}
+
 // RedisSpec describes the Redis Cluster.
 type RedisSpec struct {
 	Shards        int   `json:"shards"`
@@ -84,7 +106,9 @@ type RedisInstance struct {
 	Used      int64  `json:"used,omitempty"`      // bytes that count towards its maxmemory
 	Data      int64  `json:"data,omitempty"`      // those of them that its keys take
 	DiskFull  bool   `json:"diskFull,omitempty"`  // its data disk is full
-	Direct    bool   `json:"direct,omitempty"`    // it sends clients to other members, and not to RedisSpec.Endpoint
+	Direct    bool   `json:"direct,omitempty"`    // it sends clients to other members, or is not ready for RedisSpec.Endpoint
+	// SharedPort is set if it announces RedisSpec.Endpoint, but none of its RedisMemberPorts.
+	SharedPort bool `json:"sharedPort,omitempty"`
 	// Copy says where the instance has a complete copy of its shard: on disk, in memory until its log is written, or
 	// nowhere. It is unknown after an error, and empty if the agent is older.
 	Copy string `json:"copy,omitempty"`

@@ -142,7 +142,7 @@ type BalancerSpec struct {
 	Instances int `json:"instances"`
 	Port      int `json:"port"` // for Redis clients; 0 if there is no Redis
 	StatsPort int `json:"statsPort"`
-	// Shards is set if clients do not connect to data nodes. The balancers then serve each shard at its RedisPort.
+	// Shards is set if clients do not connect to data nodes. The balancers then serve each shard at its RedisShardPorts.
 	Shards int `json:"shards,omitempty"`
 	// TLS says whether clients can encrypt their connections: TLSOptional, TLSRequired or empty.
 	TLS string `json:"tls,omitempty"`

@@ -28,7 +28,9 @@ const (
 )
 
 // namesOfRules are the names in portCidrs by kind.Port.Name.
-var namesOfRules = map[string]string{"redis": nameRedis, "shards": nameRedis, "servers": nameServers, "postgres": namePostgres}
+var namesOfRules = map[string]string{
+	"redis": nameRedis, "shards": nameRedis, "members": nameRedis, "servers": nameServers, "postgres": namePostgres,
+}
 
 // nameOfSetting returns the name in portCidrs for a key such as devctl:page.port.
 func nameOfSetting(key string) string {

@@ -34,7 +34,8 @@ func TestClientsOfEachPort(t *testing.T) {
 		}
 	}
 	want := []string{
-		"redis 7010 [192.0.2.1/32]", "shards 7103 [192.0.2.1/32]", "servers 31999 [192.0.2.2/32]",
+		"redis 7010 [192.0.2.1/32]", "shards 7103 [192.0.2.1/32]", "members 17212 [192.0.2.1/32]",
+		"servers 31999 [192.0.2.2/32]",
 		"port-8080 8080 [0.0.0.0/0]", "port-10010 10010 [203.0.113.0/24]",
 		"port-8081 8081 [203.0.113.0/24]", // the page has moved into the website's range, but keeps its clients
 		"udp-10000 10009 [203.0.113.0/24]", "udp-10010 10010 [192.0.2.4/32]", "udp-10011 10020 [203.0.113.0/24]",

@@ -28,13 +28,16 @@ data: 7101-7103/tcp from main
 data: 7101-7103/tcp from worker
 data: 7101-7103/tcp from data
 data: 17101-17103/tcp from data
+data: 17201-17212/tcp from data
 worker: 0-0/vrrp from worker
 worker: 7010-7010/tcp from [198.51.100.7/32 203.0.113.0/24]
 worker: 7101-7103/tcp from [198.51.100.7/32 203.0.113.0/24]
+worker: 17201-17212/tcp from [198.51.100.7/32 203.0.113.0/24]
 worker: 7020-7020/tcp from [192.0.2.0/24]
 worker: 20000-29999/tcp from worker
 worker: 7010-7010/tcp from worker
 worker: 7101-7103/tcp from worker
+worker: 17201-17212/tcp from worker
 worker: 4789-4789/udp from worker
 worker: 80-80/tcp from [198.51.100.7/32 203.0.113.0/24]
 worker: 8080-8080/tcp from [198.51.100.7/32 203.0.113.0/24]

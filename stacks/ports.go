@@ -47,8 +47,9 @@ func (s *Spec) AddServices(d *api.Deployment, services []api.Service) {
 func (s *Spec) freePort(port int) int {
 	used := append([]int{s.Endpoint.Port, s.Endpoint.StatsPort, s.Page.Port, s.MrRedis.Port, api.AgentPort}, s.Published...)
 	within := func(first, last int) bool { return port >= first && port <= last }
+	members := api.AllRedisMemberPorts(api.MaxShards)
 	for range maxPort {
-		if within(minPort, maxPort) && !slices.Contains(used, port) &&
+		if within(minPort, maxPort) && !slices.Contains(used, port) && !within(members.First, members.Last) &&
 			!within(api.RedisPort(1), api.RedisPort(api.MaxShards)) && !within(api.FirstInstancePort, api.LastServerPort) {
 			break
 		}

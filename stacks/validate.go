@@ -149,6 +149,7 @@ var reservedPorts = map[int]string{
 func (l *loader) validatePorts() {
 	const port, statsPort = "devctl:endpoint.port", "devctl:endpoint.statsPort"
 	endpoint := l.spec.Endpoint
+	members := api.AllRedisMemberPorts(l.spec.ShardPorts())
 	for _, wanted := range []struct {
 		path   string
 		number int
@@ -161,6 +162,9 @@ func (l *loader) validatePorts() {
 		}
 		if wanted.number >= api.RedisPort(1) && wanted.number <= api.RedisPort(l.spec.ShardPorts()) && l.sound(wanted.path) {
 			l.invalid(wanted.path, wanted.number, "must be another port: each Redis shard has one from %d", api.RedisPort(1))
+		}
+		if wanted.number >= members.First && wanted.number <= members.Last && l.sound(wanted.path) {
+			l.invalid(wanted.path, wanted.number, "must be another port: the members of the Redis Cluster have %s", members)
 		}
 	}
 

@@ -60,7 +60,7 @@ func TestAWS(t *testing.T) {
 		"BucketLifecycleConfigurationV2": 1, "BucketObjectv2": 4, "BucketOwnershipControls": 1, "BucketPolicy": 1, "BucketPublicAccessBlock": 1,
 		"BucketServerSideEncryptionConfigurationV2": 1, "BucketV2": 1, "BucketVersioningV2": 1, "Eip": 4, "EipAssociation": 3, "Group": 7, "InstanceProfile": 3,
 		"InternetGateway": 1, "LaunchTemplate": 7, "NetworkInterface": 6, "Record": 1, "Role": 3, "RolePolicy": 3, "Route": 1, "RouteTable": 1,
-		"RouteTableAssociation": 3, "SecurityGroup": 4, "SecurityGroupRule": 34, "Subnet": 3, "SubnetCidrReservation": 3, "Vpc": 1, "VpcEndpoint": 2,
+		"RouteTableAssociation": 3, "SecurityGroup": 4, "SecurityGroupRule": 37, "Subnet": 3, "SubnetCidrReservation": 3, "Vpc": 1, "VpcEndpoint": 2,
 	})
 
 	const dataSize = "count: 3\n      machineType: t3.medium"
@@ -99,7 +99,7 @@ func TestAWS(t *testing.T) {
 	}
 	if diff := cmp.Diff(map[string]int{
 		"replace InternetGateway": 1, "replace NetworkInterface": 6, "replace Route": 1, "replace RouteTable": 1, "replace RouteTableAssociation": 3,
-		"replace SecurityGroup": 4, "replace SecurityGroupRule": 34, "replace Subnet": 3, "replace SubnetCidrReservation": 3, "replace Vpc": 1,
+		"replace SecurityGroup": 4, "replace SecurityGroupRule": 37, "replace Subnet": 3, "replace SubnetCidrReservation": 3, "replace Vpc": 1,
 		"replace VpcEndpoint": 2, "replace Group": 7, "replace EipAssociation": 3, "update LaunchTemplate": 7, "update RolePolicy": 1,
 	}, perType(ops)); diff != "" {
 		t.Errorf("up in another network (-want +got):\n%s", diff)

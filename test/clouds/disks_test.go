@@ -73,7 +73,7 @@ func TestAWSDisks(t *testing.T) {
 		each("create SecurityGroupRule %-4789", "data-tunnel-from-data", "worker-tunnel-from-data", "data-tunnel-from-worker"),
 		each("create SecurityGroupRule %-volume-backups-from-main-9449", "data", "worker"),
 		each("create SecurityGroupRule %", "ec2-from-data", "worker-endpoint-from-data-7010", "worker-shards-from-data-7101-7103",
-			"worker-servers-from-data-30000-31999", "worker-tcp-30000-31999-from-"+clients))...)
+			"worker-members-from-data-17201-17212", "worker-servers-from-data-30000-31999", "worker-tcp-30000-31999-from-"+clients))...)
 	s.knowsNothingElse("aws")
 	id := s.ids("Volume")["disk-data-2"]
 

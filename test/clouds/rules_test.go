@@ -20,7 +20,7 @@ const (
 
 // clientRules returns an operation for each rule that lets a range of clients in.
 func clientRules(op, cidr string) []string {
-	return each(op+" SecurityGroupRule worker-tcp-%-from-"+cidr, "7010", "7101-7103")
+	return each(op+" SecurityGroupRule worker-tcp-%-from-"+cidr, "7010", "7101-7103", "17201-17212")
 }
 
 // joinsRules rewrites the state as devctl 0.2.0 wrote it: a rule has its purpose as its name, and all its ranges.

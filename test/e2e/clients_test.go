@@ -14,7 +14,6 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"devctl/test/poll"
-	"devctl/test/redisdata"
 )
 
 func init() { logging.Disable() } // these tests expect failed connections, so do not log them
@@ -59,12 +58,9 @@ func advised(o *redis.ClusterOptions) {
 	o.MinRetryBackoff, o.MaxRetryBackoff = 250*time.Millisecond, 500*time.Millisecond
 }
 
-// withTLS makes a client trust the stack, and follow the advice of docs/guides/clients.md for stacks with TLS. It is the last option.
+// withTLS makes a client trust the stack.
 func (s *stack) withTLS(t *testing.T) func(*redis.ClusterOptions) {
-	return func(o *redis.ClusterOptions) {
-		o.TLSConfig = s.trust(t)
-		redisdata.AskForSlots(t, o)
-	}
+	return func(o *redis.ClusterOptions) { o.TLSConfig = s.trust(t) }
 }
 
 // strict returns a patient client that knows the shards. Only for this, it needs the endpoint, which may move on a busy machine.

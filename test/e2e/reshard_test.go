@@ -14,7 +14,6 @@ import (
 	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/test/poll"
-	"devctl/test/redisdata"
 )
 
 // TestReshard adds a shard with its node, and removes both, while a client writes. The leader is killed when the first slots have moved.
@@ -26,8 +25,7 @@ func TestReshard(t *testing.T) {
 	s.lean(t)
 	s.editSpec(t, "statsPort: 7020", "statsPort: 7020\n    tls: optional")
 	s.must(t, "up", "--yes")
-	bySlots := func(o *redis.ClusterOptions) { redisdata.AskForSlots(t, o) }
-	before, c := s.healthy(t, s.nodeCount(t)), s.client(t, persistent, bySlots)
+	before, c := s.healthy(t, s.nodeCount(t)), s.client(t, persistent)
 	// eachKey sends a command for each key. A missing key is an error of GET.
 	eachKey := func(what string, command func(p redis.Pipeliner, key string)) {
 		for first := 0; first < filled; first += batch {
@@ -42,7 +40,7 @@ func TestReshard(t *testing.T) {
 		}
 	}
 	eachKey("the keys are written", func(p redis.Pipeliner, key string) { p.Set(t.Context(), key, strings.Repeat("x", 100), 0) })
-	l := &ledger{c: s.client(t, bySlots), prefix: "reshard-"}
+	l := &ledger{c: s.client(t), prefix: "reshard-"}
 	writer := startTraffic(t, "the writer", l.set)
 	reader := startTraffic(t, "the reader", func(ctx context.Context, i int) error { return c.Get(ctx, fmt.Sprint("filled-", i%filled)).Err() })
 
@@ -52,7 +50,7 @@ func TestReshard(t *testing.T) {
 	moved := func() (slots int) {
 		for _, shard := range c.ClusterShards(t.Context()).Val() {
 			for _, r := range shard.Slots {
-				if shard.Nodes[0].Port == 7104 {
+				if slices.Contains(api.RedisShardPorts(4), int(shard.Nodes[0].Port)) {
 					slots += int(r.End - r.Start + 1)
 				}
 			}

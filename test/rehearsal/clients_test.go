@@ -18,7 +18,6 @@ import (
 
 	"devctl/api"
 	"devctl/test/poll"
-	"devctl/test/redisdata"
 	"devctl/test/rehearsal/lab"
 	"devctl/test/rehearsal/network"
 )
@@ -74,7 +73,6 @@ func (s *scenario) eachKey(do func(ctx context.Context, c *redis.ClusterClient, 
 	options, err := redis.ParseClusterURL(o.Redis.TLSURL)
 	s.Check(err)
 	options.Dialer = o.dial
-	redisdata.AskForSlots(s.T, options)
 	c := redis.NewClusterClient(options)
 	defer func() { _ = c.Close() }()
 	for i := range keys {

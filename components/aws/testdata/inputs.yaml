@@ -1401,6 +1401,18 @@ SecurityGroupRule data-redis-from-worker-7101-7103:
     - Authority authority
     - SecurityGroup data
     - SecurityGroup worker
+SecurityGroupRule data-redis-replicas-from-data-17201-17212:
+  inputs:
+    description: e9b6d048158a/data-redis-replicas-from-data
+    fromPort: 17201
+    protocol: tcp
+    securityGroupId: id of data
+    self: true
+    toPort: 17212
+    type: ingress
+  after:
+    - Authority authority
+    - SecurityGroup data
 SecurityGroupRule data-ssh-from-main-22:
   inputs:
     description: e9b6d048158a/data-ssh-from-main
@@ -1644,6 +1656,18 @@ SecurityGroupRule worker-instances-from-worker-20000-29999:
   after:
     - Authority authority
     - SecurityGroup worker
+SecurityGroupRule worker-members-from-worker-17201-17212:
+  inputs:
+    description: e9b6d048158a/worker-members-from-worker
+    fromPort: 17201
+    protocol: tcp
+    securityGroupId: id of worker
+    self: true
+    toPort: 17212
+    type: ingress
+  after:
+    - Authority authority
+    - SecurityGroup worker
 SecurityGroupRule worker-shards-from-worker-7101-7103:
   inputs:
     description: e9b6d048158a/worker-shards-from-worker
@@ -1743,6 +1767,19 @@ SecurityGroupRule worker-tcp-8080-from-203.0.113.0/24:
     protocol: tcp
     securityGroupId: id of worker
     toPort: 8080
+    type: ingress
+  after:
+    - Authority authority
+    - SecurityGroup worker
+SecurityGroupRule worker-tcp-17201-17212-from-203.0.113.0/24:
+  inputs:
+    cidrBlocks:
+      - 203.0.113.0/24
+    description: e9b6d048158a/worker-members-from-clients
+    fromPort: 17201
+    protocol: tcp
+    securityGroupId: id of worker
+    toPort: 17212
     type: ingress
   after:
     - Authority authority
@@ -1883,6 +1920,7 @@ VpcEndpoint ec2:
     - SecurityGroupRule data-redis-from-data-7101-7103
     - SecurityGroupRule data-redis-from-main-7101-7103
     - SecurityGroupRule data-redis-from-worker-7101-7103
+    - SecurityGroupRule data-redis-replicas-from-data-17201-17212
     - SecurityGroupRule data-ssh-from-main-22
     - SecurityGroupRule data-tcp-22-from-192.0.2.0/24
     - SecurityGroupRule data-to-nodes
@@ -1902,8 +1940,10 @@ VpcEndpoint ec2:
     - SecurityGroupRule worker-agent-from-main-9445
     - SecurityGroupRule worker-endpoint-from-worker-7010
     - SecurityGroupRule worker-instances-from-worker-20000-29999
+    - SecurityGroupRule worker-members-from-worker-17201-17212
     - SecurityGroupRule worker-shards-from-worker-7101-7103
     - SecurityGroupRule worker-ssh-from-main-22
+    - SecurityGroupRule worker-tcp-17201-17212-from-203.0.113.0/24
     - SecurityGroupRule worker-tcp-22-from-192.0.2.0/24
     - SecurityGroupRule worker-tcp-443-to-0.0.0.0/0
     - SecurityGroupRule worker-tcp-7010-from-203.0.113.0/24

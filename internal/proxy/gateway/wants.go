@@ -76,7 +76,9 @@ func (w *Wants) AddStatus(st api.Status) {
 	w.AddPort(st.Endpoint.Port, Cluster)
 	for i, shard := range st.Redis.Shards {
 		if w.CA != "" { // the members send their clients to the endpoint
-			w.AddPort(api.RedisPort(i+1), Cluster)
+			for _, port := range api.RedisShardPorts(i + 1) {
+				w.AddPort(port, Cluster)
+			}
 		}
 		w.AddAddress(shard.Primary.Address, Cluster)
 		for _, replica := range shard.Replicas {

@@ -168,7 +168,7 @@ userlist former
 		stats, api.SecretStats, health, shards, api.SecretFormerStats, disconnectScript.Path)
 }
 
-// toShards returns the rules that lead the port of each shard to its primary.
+// toShards returns the rules that lead the ports of each shard to its primary.
 func toShards(shards int) string {
 	if shards == 0 {
 		return ""
@@ -176,7 +176,8 @@ func toShards(shards int) string {
 	wait := "    # A client waits if its shard has no primary. Another one would redirect it to the same port.\n    tcp-request inspect-delay 1s\n"
 	use := "    # A port of one shard leads to its primary.\n"
 	for shard := 1; shard <= shards; shard++ {
-		port := fmt.Sprintf("{ dst_port %d }", api.RedisPort(shard))
+		members := api.RedisMemberPorts(shard)
+		port := fmt.Sprintf("{ dst_port %d %d:%d }", api.RedisPort(shard), members.First, members.Last)
 		wait += "    tcp-request content reject if " + port
 		for slot := shard; slot <= slots; slot += api.MaxShards {
 			up := fmt.Sprintf("{ srv_is_up(%[1]s/%[1]s%[2]d) }", backend, slot)
@@ -199,6 +200,7 @@ func clients(spec api.BalancerSpec) string {
 	ports := []string{fmt.Sprint(":", spec.Port)}
 	if spec.Shards > 0 {
 		ports = append(ports, fmt.Sprintf(":%d-%d", api.RedisPort(1), api.RedisPort(spec.Shards)))
+		ports = append(ports, fmt.Sprint(":", api.AllRedisMemberPorts(spec.Shards)))
 	}
 	const ready = "{ nbsrv(" + backend + ") ge 1 }"
 	var b strings.Builder

@@ -30,7 +30,6 @@ import (
 	"devctl/internal/redis/cluster"
 	"devctl/test/poll"
 	"devctl/test/program"
-	"devctl/test/redisdata"
 )
 
 func password(secret string) string { return "pw" + strings.ReplaceAll(secret, "-", "") }
@@ -144,6 +143,28 @@ func connect(t *testing.T) (conn *goredis.Conn, id string, err error) {
 	return conn, id, err
 }
 
+// awaitReplicas waits until no replica counts as loading, which ends with its first write. These members share the port of their
+// shard, so go-redis would refuse it. TestClientsBehindTheEndpoint in package cluster gives each its own.
+func awaitReplicas(t *testing.T, status api.RedisStatus) {
+	t.Helper()
+	app := redis.Credentials{User: api.RedisUserApp, Password: password(api.SecretRedisApp)}
+	poll.Until(t, "no replica is loading", func() error {
+		var errs []error
+		for i := range 30 {
+			_, err := redis.Ask(t.Context(), status.Shards[0].Primary.Address, app, nil, "SET", fmt.Sprint("key-", i), "first")
+			errs = append(errs, err)
+		}
+		for _, shard := range status.Shards {
+			listed, err := redis.Ask(t.Context(), shard.Primary.Address, admin, nil, "CLUSTER", "SHARDS")
+			if strings.Contains(fmt.Sprint(listed), "loading") {
+				err = fmt.Errorf("%s lists %v", shard.Primary.Address, listed)
+			}
+			errs = append(errs, err)
+		}
+		return errors.Join(errs...)
+	})
+}
+
 // useAllKeys writes to all shards like a client that only knows the balancer and its certificate, or none. No redirection may be
 // necessary.
 func useAllKeys(t *testing.T, encryption *tls.Config) {
@@ -152,7 +173,6 @@ func useAllKeys(t *testing.T, encryption *tls.Config) {
 		Addrs: []string{fmt.Sprintf("127.0.0.1:%d", lb.Port)}, Username: api.RedisUserApp, Password: password(api.SecretRedisApp),
 		Protocol: 2, DisableIdentity: true, MaxRedirects: -1, TLSConfig: encryption,
 	}
-	redisdata.AskForSlots(t, options)
 	client := goredis.NewClusterClient(options)
 	defer client.Close()
 	for i := range 30 {
@@ -216,7 +236,7 @@ func configure(t *testing.T, spec api.BalancerSpec) (sock, conf string, encrypti
 	own := filepath.Join(dir, "endpoint.pem")
 	encryption = certify(t, own)
 	place := strings.NewReplacer(Socket, sock, certificate, own, "abns@", "abns@"+t.Name(),
-		"bind :7101", "bind 127.0.0.1:7101") // the data nodes use the same ports on this machine
+		"bind :7101", "bind 127.0.0.1:7101", "bind :17201", "bind 127.0.0.1:17201") // the data nodes use the same ports on this machine
 	write(t, conf, place.Replace(fill(Files(spec, api.Identity{})[0].Content)))
 	return sock, conf, encryption
 }
@@ -269,6 +289,7 @@ func TestLive(t *testing.T) {
 	reconcile(want)
 	worker := pid(t, sock)
 	checkPages(t)
+	awaitReplicas(t, status)
 	useAllKeys(t, nil)
 	useAllKeys(t, encryption)
 

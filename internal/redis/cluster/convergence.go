@@ -102,6 +102,8 @@ func (p *picture) news() []news {
 				out = append(out, news{from, to, owners})
 			case len(p.owned[o.self.primaryID]) > 0 && !other.mayElect(o.self):
 				out = append(out, news{from, to, followers})
+			case other.knows(o.self.id) && other.node(o.self.id).port != o.self.port:
+				out = append(out, news{from, to, "which port it announces"})
 			}
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"devctl/internal/redis"
 )
 
-// Behind the endpoint, a shard has one address. A primary that has handed over would redirect its clients to this address, and so
+// Behind the endpoint, all ports of a shard lead to its primary. One that has handed over would redirect its clients
 // to itself, until the load balancers notice the change. So it first fails their check. They close its connections, and let new
 // ones wait for the next primary.
 

@@ -173,6 +173,8 @@ func (l *Local) Check(ctx context.Context, creds redis.Credentials) (api.RedisIn
 		Slots:  countSlots(seen.self.slots),
 		Copy:   api.CopyUnknown,
 		Direct: l.hosts != setting{seen.run, true},
+
+		SharedPort: seen.self.host != "" && seen.self.port == port,
 	}
 	if !seen.self.primary {
 		instance.Role = "replica"

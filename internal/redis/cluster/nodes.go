@@ -13,7 +13,8 @@ import (
 // node is one line of CLUSTER NODES: a member as seen by another member or by itself.
 type node struct {
 	id        string
-	address   string // host:port; empty when the viewer no longer knows it
+	address   string // host:port at which it listens; empty when the viewer no longer knows it
+	port      int    // that it announces
 	host      string // that it announces to clients; may be empty
 	self      bool   // the viewer itself
 	primary   bool
@@ -66,7 +67,8 @@ func parseNode(line string) (node, error) {
 	address, rest, _ := strings.Cut(fields[1], "@")
 	_, n.host, _ = strings.Cut(rest, ",")
 	if a, err := netip.ParseAddrPort(address); err == nil && a.Port() != 0 {
-		n.address = a.String()
+		n.port = int(a.Port())
+		n.address = listeningAt(a).String()
 	}
 
 	for flag := range strings.SplitSeq(fields[2], ",") {

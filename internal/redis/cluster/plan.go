@@ -28,7 +28,7 @@ func (p *picture) plan() []step {
 		return p.form()
 	default:
 		steps := slices.Concat(p.failover(), p.promote(), p.join(), p.assign(), p.open(), p.replicate(), p.handOver(),
-			p.reclaim(), p.agree(), p.forget(), p.startDiscovery())
+			p.reclaim(), p.agree(), p.forget(), p.startDiscovery(), p.announcePorts())
 		if len(steps) == 0 { // an election fails while members meet
 			steps = p.relieve()
 		}

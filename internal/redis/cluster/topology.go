@@ -19,6 +19,8 @@ type Member struct {
 	Shard   int    // 1-based
 	Ready   bool   // its unit runs
 	Reduced bool   // its node saw that it started with less data than before, or with none
+	// Forwarded is set if its node and the endpoint forward api.RedisMemberPorts.
+	Forwarded bool
 }
 
 func (m Member) String() string { return fmt.Sprintf("%s (%s)", m.Node, m.Address) }

@@ -40,6 +40,8 @@ type nodeAgent struct {
 	problems map[int]string         // by shard: the last problem with its copy, so that it is logged once
 	known    knownInstances
 	reported []api.RedisInstance
+
+	forwarding forwarding
 }
 
 // runAgent checks the node's Redis instances again and again, until ctx ends.
@@ -78,6 +80,10 @@ func (a *nodeAgent) check(ctx context.Context) {
 	creds := redis.Credentials{User: api.RedisUserAdmin, Password: a.password}
 	found, wrong := checkAll(ctx, a.members, creds)
 	a.logProblems(wrong)
+	for shard, instance := range found {
+		instance.Direct = instance.Direct || !a.forwarding.ensure(ctx, a.node, shard)
+		found[shard] = instance
+	}
 
 	instances := a.known.update(shards, found)
 	a.node.Report(report(a.reported, instances))

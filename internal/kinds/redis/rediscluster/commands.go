@@ -16,6 +16,7 @@ import (
 var commands = []kind.Command{
 	{Use: "yield", Help: "let a replica take over from a Redis that stops (data nodes)", Run: yield},
 	{Use: "mend", Help: "let a Redis start again that has failed (data nodes)", Run: mend},
+	{Use: forwardCommand + " ADDRESS", Help: "lead the ports that Redis announces to its members (data nodes)", Run: forward},
 }
 
 // yieldTimeout is how long a Redis that has to stop may look for a replica that takes over. After that it stops anyway,

@@ -127,26 +127,29 @@ func Members(s kind.State) []cluster.Member {
 	}
 	var out []cluster.Member
 	_, assignments := s.Sorted()
+	forwards := s.Deployment.Balancer.Shards > 0 && upgraded(s.Nodes) && reachable(s)
 	for _, a := range assignments {
 		n, known := nodes[a.Node]
 		if a.Shard == 0 || !known {
 			continue
 		}
+
+		instance, reported := instanceOf(s, a)
 		out = append(out, cluster.Member{
 			Node: n.Name, Zone: n.Zone, Shard: a.Shard,
-			Address: kind.HostPort(n.Address, api.RedisPort(a.Shard)),
-			Ready:   s.Units[a.Node][a.Unit].Ready(),
-			Reduced: copyOf(s, a) == api.CopyNone,
+			Address:   kind.HostPort(n.Address, api.RedisPort(a.Shard)),
+			Ready:     s.Units[a.Node][a.Unit].Ready(),
+			Reduced:   instance.Copy == api.CopyNone,
+			Forwarded: forwards && reported && !instance.Direct,
 		})
 	}
 	return out
 }
 
-// copyOf returns where a Redis member has its copy, according to its node. It is "" if the node does not report the member.
-func copyOf(s kind.State, a api.Assignment) string {
+// instanceOf returns what a node reports about its member, if anything.
+func instanceOf(s kind.State, a api.Assignment) (api.RedisInstance, bool) {
 	n, _ := s.Node(a.Node)
-	member, _ := lists.Find(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard })
-	return member.Copy
+	return lists.Find(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard })
 }
 
 // Owners returns a function that asks the members for the current primaries.

@@ -58,9 +58,12 @@ func ports(d api.Deployment) []kind.Port {
 	if d.Redis.Shards == 0 {
 		return nil
 	}
+
+	announced := api.AllRedisMemberPorts(d.Redis.Shards)
 	return []kind.Port{
 		kind.Open("redis", api.RoleData, api.RedisPort(1), api.RedisPort(d.Redis.Shards), api.Roles()...),
 		kind.Open("redis-bus", api.RoleData, api.RedisBusPort(1), api.RedisBusPort(d.Redis.Shards), api.RoleData),
+		kind.Open("redis-replicas", api.RoleData, announced.First, announced.Last, api.RoleData),
 	}
 }
 

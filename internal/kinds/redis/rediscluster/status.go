@@ -8,6 +8,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis/cluster"
 )
@@ -88,18 +89,39 @@ func fullDisks(v kind.View) (out api.Conditions) {
 	return out
 }
 
-// bypassing returns a member that should send clients to the endpoint, but does not yet. Clients with TLS cannot use the addresses that
+// bypassing returns a member that does not announce its address at the endpoint yet. Clients with TLS cannot use the addresses that
 // they learn from it.
 func bypassing(v kind.View) api.Conditions {
+	if v.Deployment.Redis.Endpoint == "" {
+		return nil
+	}
 	for _, n := range v.Nodes {
 		for _, r := range n.Redis {
-			if r.Direct && v.Deployment.Redis.Endpoint != "" {
-				const text = "%s on %s does not send clients to the endpoint yet"
-				return api.Conditions{api.CodeClusterIncomplete.Of("", text, cluster.MemberUnit(r.Shard, "").Name, n.Name).On(n.Name)}
+			var lacks string
+			switch {
+			case r.Direct:
+				lacks = "does not send clients to the endpoint yet"
+			case r.SharedPort && upgraded(v.Nodes) && hasPortForEach(v.Assignments, r.Shard):
+				lacks = "does not have its own port at the endpoint yet"
+			default:
+				continue
 			}
+			unit := cluster.MemberUnit(r.Shard, "").Name
+			return api.Conditions{api.CodeClusterIncomplete.Of("", "%s on %s %s", unit, n.Name, lacks).On(n.Name)}
 		}
 	}
 	return nil
+}
+
+// upgraded reports whether all nodes know api.RedisMemberPorts. An older controller would close them as the leader.
+func upgraded(nodes []api.NodeRecord) bool {
+	return !slices.ContainsFunc(nodes, func(n api.NodeRecord) bool { return version.Before(n.Version, "0.9.0") })
+}
+
+// hasPortForEach reports whether each member of a shard can get one of api.RedisMemberPorts.
+func hasPortForEach(all []api.Assignment, shard int) bool {
+	ports := api.RedisMemberPorts(shard)
+	return lists.Count(all, func(a api.Assignment) bool { return a.Shard == shard }) <= ports.Last-ports.First+1
 }
 
 // besideRedis is the memory that a data node needs in addition to Redis.

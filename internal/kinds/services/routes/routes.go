@@ -186,7 +186,7 @@ func toEndpoint(d api.Target, current []api.Assignment) []haproxy.Listener {
 	}
 	ports := []int{d.Balancer.Port}
 	for shard := range balancer.Spec(d.Deployment, current).Shards {
-		ports = append(ports, api.RedisPort(shard+1))
+		ports = append(ports, api.RedisShardPorts(shard+1)...)
 	}
 	return toBalancers(d, current, ports)
 }

@@ -45,7 +45,10 @@ func RedisPorts(d api.Deployment, name string, from ...api.Role) (out []kind.Por
 		out = append(out, kind.Open(name, api.RoleWorker, port, port, from...).Of("Redis"))
 	}
 	if shards := d.Balancer.Shards; shards > 0 {
-		out = append(out, kind.Open("shards", api.RoleWorker, api.RedisPort(1), api.RedisPort(shards), from...).Of("Redis"))
+		members := api.AllRedisMemberPorts(shards)
+		out = append(out,
+			kind.Open("shards", api.RoleWorker, api.RedisPort(1), api.RedisPort(shards), from...).Of("Redis"),
+			kind.Open("members", api.RoleWorker, members.First, members.Last, from...).Of("Redis"))
 	}
 	return out
 }
