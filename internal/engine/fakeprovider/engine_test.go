@@ -192,7 +192,7 @@ func TestLife(t *testing.T) {
 	s.tag = "two"
 	b.must("another size and tag", s, up, "update Group launchTemplate.version=2", "update LaunchTemplate instanceType=t3.large tags[\"devctl:stack\"]=two", "update Vpc tags[\"devctl:stack\"]=two")
 	s.tag = "three"
-	b.must("a tag only", s, preview, "update LaunchTemplate tags[\"devctl:stack\"]=three", "update Vpc tags[\"devctl:stack\"]=three")
+	b.must("a tag only", s, preview, "update LaunchTemplate latestVersion= tags[\"devctl:stack\"]=three", "update Vpc tags[\"devctl:stack\"]=three")
 	s.tag, s.password = "two", "battery-staple"
 	b.must("another secret", s, up, "update Group launchTemplate.version=3", "update LaunchTemplate userData=[secret]")
 	s.image = "fedora-coreos-43.1-x86_64"
