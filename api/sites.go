@@ -40,7 +40,7 @@ type Site struct {
 type Front struct {
 	// ErrorPage is the HTML that visitors get while no instance answers. Empty means devctl's own page.
 	ErrorPage string `json:"errorPage,omitempty"`
-	// LogRequests means that the proxy logs all requests, and not only those that fail.
+	// LogRequests means that the proxy logs all requests, and not only those that are slow or fail.
 	LogRequests bool `json:"logRequests,omitempty"`
 	// Sticky means that a cookie keeps each visitor on one instance.
 	Sticky bool `json:"sticky,omitempty"`

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,6 +15,9 @@ const withFront = `  blog:
     expose: [8080]
     x-devctl: {host: blog.example.test, redirect: www.blog.example.test, error_page: 503.html}
 `
+
+// unlogged matches a query, and a request that was quick.
+var unlogged = regexp.MustCompile(`hidden|/served \d{1,3} ms`)
 
 // frontServesEverySite has a redirect, a warning of errors, a page for a stopped service, and the log of a host.
 func frontServesEverySite(t *testing.T, s *stack) {
@@ -28,6 +32,10 @@ func frontServesEverySite(t *testing.T, s *stack) {
 		t.Errorf("the redirect: %v", err)
 	}
 	if _, err := fetch(client, "https://"+host+"/served"); err != nil {
+		t.Error(err)
+	}
+
+	if _, err := fetch(client, "https://"+host+"/report?token=hidden"); err != nil {
 		t.Error(err)
 	}
 
@@ -48,9 +56,10 @@ func frontServesEverySite(t *testing.T, s *stack) {
 	if page, err := fetch(client, "https://"+host+"/failed?token=hidden"); page != "<h1>Back at 100%</h1>" || !strings.HasPrefix(fmt.Sprint(err), "503") {
 		t.Errorf("the stopped service answers %q: %v", page, err)
 	}
-	poll.Until(t, "the log has only the failed requests", func() error {
+	poll.Until(t, "the log has the slow and the failed requests", func() error {
+		_, _ = fetch(client, "https://"+host+"/failed?token=hidden") // the first one may have exceeded the log's limit
 		logs := s.must(t, "logs", host).stdout
-		if !strings.Contains(logs, host+" 503 GET /failed ") || strings.Contains(logs, "hidden") || strings.Contains(logs, "served") {
+		if !strings.Contains(logs, host+" 503 GET /failed ") || !strings.Contains(logs, host+" 200 GET /report ") || unlogged.MatchString(logs) {
 			return fmt.Errorf("it is:\n%s", logs)
 		}
 		return nil

@@ -36,3 +36,21 @@ func TestLogsOnlyReadLittleAhead(t *testing.T) {
 		}
 	})
 }
+
+func TestRequestsOfAWildcard(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		asked, logged string
+		want          bool
+	}{
+		{asked: "*.w.test", logged: "one.w.test 200 GET / 4012 ms", want: true},
+		{asked: "one.w.test", logged: "*.w.test left out 7 more", want: true},
+		{asked: "one.w.test", logged: "two.w.test 500 GET / 2 ms"},
+		{asked: "a.test", logged: "*.w.test left out 7 more"},
+	} {
+		line := "2027-01-01T10:00:00+0000 worker-1 services-proxy[7]: request " + c.logged + "\n"
+		if got := requestFor(c.asked, []byte(line)); (got != nil) != c.want {
+			t.Errorf("the log of %s shows %q for %q", c.asked, got, c.logged)
+		}
+	}
+}

@@ -87,13 +87,13 @@ With a node, it shows that node's journal, or the whole journal of some of its s
 systemd and podman. A unit alone is shown on all nodes. You can omit ".service". On a local stack, the logs come
 directly from the nodes, so you can read them when no controller answers.
 
-With a hostname, it shows the requests that got a status of 500 or more, or no response. They have no query strings.
-With x-devctl.log_requests, it shows all requests.`,
+With a hostname, it shows the requests that waited a second or more for their response, or got a status of 500 or more.
+They have no query strings. With x-devctl.log_requests, it shows all requests.`,
 		Example: `  devctl logs -f                     # all services
   devctl logs web --since 10m -t
   devctl logs worker-1 web           # with the lines of systemd and podman
   devctl logs main-1 -n 50
-  devctl logs shop.example.com       # its failed requests
+  devctl logs shop.example.com       # its slow and failed requests
   devctl logs devctl-controller -f   # of all controllers`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
 		Args: func(cmd *cobra.Command, _ []string) error {
@@ -324,7 +324,7 @@ func unitLogs(ctx context.Context, sess *session.Session, opts logsOptions, from
 	case len(failed) > 0:
 		return failed[0]
 	case opts.host != "" && opts.lines > 0:
-		sess.Say("The log has no failed request for %s. To log all requests, set x-devctl.log_requests to true.", opts.host)
+		sess.Say("The log has no slow or failed request for %s. To log all requests, set x-devctl.log_requests to true.", opts.host)
 		return nil
 	case !opts.since.IsZero() || opts.lines == 0:
 		return nil

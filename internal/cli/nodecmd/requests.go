@@ -44,7 +44,7 @@ func sitesAt(urls []string) []api.Site {
 // requestFor returns the request in a line of the proxy's journal, or nil unless it is one for the host.
 func requestFor(host string, line []byte) []byte {
 	name, request := haproxy.ParseRequest(string(line))
-	if name == "" || !includes(host, name) {
+	if name == "" || !includes(host, name) && !includes(name, host) { // a wildcard counts what it leaves out for all its names
 		return nil
 	}
 	return []byte(request)

@@ -42,6 +42,9 @@ core.register_action("unanswered", {"tcp-res"}, function(txn)
         })
     else
         await_repeat(txn, request)
+        if txn:get_var("txn.begun") then
+            log_if_slow(txn)
+        end
         return act.ABORT -- without an answer, the client sends it again
     end
 end)

@@ -189,13 +189,15 @@ backend _front.unknown
 	return b.String() + f.Admission.Sections
 }
 
-// lookup returns the rules that set txn.site and txn.service. Wildcards get the requests that no other site takes.
+// lookup returns the rules that set txn.site and txn.service. Wildcards get the requests that no other site takes, and
+// set txn.wildcard.
 func (f Front) lookup() string {
-	const start = "    http-request set-var(txn.site) var(txn.host),"
-	find := "concat(,req.path,/),map_beg(" + sitesFile + ")"
-	rules := start + find + "\n"
+	find := ",concat(,req.path,/),map_beg(" + sitesFile + ")"
+	rules := "    http-request set-var(txn.site) var(txn.host)" + find + "\n"
 	if slices.ContainsFunc(f.hosts(), api.IsWildcard) {
-		rules += start + "field(2,.,0),regsub(^,*.)," + find + " unless { var(txn.site) -m found }\n"
+		const otherwise = " unless { var(txn.site) -m found }\n"
+		rules += "    http-request set-var(txn.wildcard) var(txn.host),field(2,.,0),regsub(^,*.)" + otherwise
+		rules += "    http-request set-var(txn.site) var(txn.wildcard)" + find + otherwise
 	}
 	return rules + "    http-request set-var(txn.service) var(txn.site),field(2,.)\n"
 }

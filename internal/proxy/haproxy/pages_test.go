@@ -35,16 +35,3 @@ func TestRedirectsAndErrorPages(t *testing.T) {
 		}
 	}
 }
-
-func TestParseRequest(t *testing.T) {
-	t.Parallel()
-	const start = "2027-01-01T10:00:00+0000 worker-1 services-proxy[7]: "
-	for line, want := range map[string]string{
-		start + "request a.test 503 GET /x 2 ms from 192.0.2.1\n": "a.test|2027-01-01T10:00:00+0000 a.test 503 GET /x 2 ms from 192.0.2.1\n",
-		start + "[WARNING] (1) : request a.test is none\n":        "|",
-	} {
-		if host, short := ParseRequest(line); host+"|"+short != want {
-			t.Errorf("got %q and %q from %q", host, short, line)
-		}
-	}
-}

@@ -193,6 +193,9 @@ func (p Proxy) scripts(f Front, listeners []Listener) (scripts []api.File) {
 	if len(f.Sites) > 0 || slices.ContainsFunc(listeners, func(l Listener) bool { return l.HTTP }) {
 		scripts = append(scripts, answersScript)
 	}
+	if len(f.Sites) > 0 {
+		scripts = append(scripts, requestsScript)
+	}
 	return scripts
 }
 
