@@ -72,6 +72,8 @@ type Release struct {
 	Tasks []string `json:"tasks,omitempty"`
 	// Changes are those since the release before it, if that one is still kept.
 	Changes []ServiceChange `json:"changes,omitempty"`
+	// RollbackChanges are those that a rollback to it would make now.
+	RollbackChanges []ServiceChange `json:"rollbackChanges,omitempty"`
 	// Failed names the service that has failed soon after the deploy.
 	Failed string `json:"failed,omitempty"`
 	Source

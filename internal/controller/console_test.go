@@ -173,6 +173,10 @@ func TestViewersSeeNoSecrets(t *testing.T) {
 			t.Errorf("%s must have %s and no secret: %s", path, want, text)
 		}
 	}
+	history, _ := fetch[api.History](t, viewer, api.PathHistory)
+	if back := fmt.Sprint(history.Releases[0].RollbackChanges); !strings.Contains(back, "image: web:2 → web:1") {
+		t.Errorf("a rollback would make the changes %s", back)
+	}
 	for query, status := range map[string]int{
 		"": 400, "service=web&unit=a": 400, "service=web&lines=1001": 400, "service=db": 404, "node=x": 404,
 	} {

@@ -66,6 +66,7 @@ func TestALateFailureRollsItsAppBack(t *testing.T) {
 	if all := wiki.history().Releases; all[1].Failed != wiki.service || all[2].RollbackTo != 1 || all[2].User != "controllers" {
 		t.Errorf("the history is %+v", all)
 	}
+	waitEvent(t, s.events(s.admin()), "release 3 of app wiki is live as a rollback to release 1: it changes ")
 	st := eventuallyStatus(t, wiki.client, settled)
 	if st.Rollback == nil || st.Rollback.Release != 2 || st.Rollback.To != 1 || len(st.Conditions.With(api.CodeReleaseFailed)) != 1 {
 		t.Errorf("the rollback is %+v, with %q", st.Rollback, st.Problems)

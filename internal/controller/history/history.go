@@ -151,7 +151,11 @@ func Add(ctx context.Context, term *store.Term, s state.State, services []api.Se
 	if s.App() != "" {
 		name += " of app " + s.App()
 	}
-	return next, []api.Event{{Level: kind.Info, Message: name + " is live: it " + Few(news)}}, nil
+	message := name + " is live"
+	if to := next.Source.RollbackTo; to > 0 {
+		message += fmt.Sprint(" as a rollback to release ", to)
+	}
+	return next, []api.Event{{Level: kind.Info, Message: message + ": it " + Few(news)}}, nil
 }
 
 // MarkFailed notes in a release of an app that one of its services has failed.
@@ -189,9 +193,11 @@ func (h API) getHistory(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return h.Unavailable(r.Context(), err)
 	}
+
 	out := api.History{Deployed: s.Base(), Releases: []api.Release{}, Apps: s.Apps().Names, App: s.App()}
+	var own []api.Service
 	if s.Deployment != nil {
-		own := s.Own(s.Deployment.Services)
+		own = s.Own(s.Deployment.Services)
 		out.Services = versionsOf(own)
 		for _, service := range own {
 			if service.Control.Stopped && !s.Resumes(service.Name) {
@@ -199,10 +205,12 @@ func (h API) getHistory(w http.ResponseWriter, r *http.Request) error {
 			}
 		}
 	}
+
 	var before Release
 	for _, one := range all {
 		next := api.Release{Number: one.Number, Time: one.Time, Services: versionsOf(one.Services), Source: one.Source}
 		next.Failed = one.Failed
+		next.RollbackChanges = changesBetween(own, one.Services)
 		next.Tasks = slices.Sorted(maps.Keys(state.TasksOf(one.Services)))
 		if before.Number == one.Number-1 {
 			next.Changes = changesBetween(before.Services, one.Services)
