@@ -95,7 +95,7 @@ func TestPage(t *testing.T) {
 
 			servers.deleted.Store(true)
 			p.Eval("document.dispatchEvent(new Event('visibilitychange'))")
-			p.Shows("Your Redis was deleted.", "Get A Redis")
+			p.Shows("Your Redis was deleted.\nYou can get a new one.", "Get A Redis")
 			p.Picture(name + "-deleted")
 			p.Call("Page.reload", nil, nil)
 			p.Shows("One click", "Get A Redis")
@@ -125,17 +125,46 @@ func TestPage(t *testing.T) {
 		p.Shows(running...)
 	})
 
+	t.Run("expired", func(t *testing.T) {
+		servers := &fake{request: func(context.Context, string) (Server, error) { return server, nil }}
+		page := servers.handler()
+		url, _ := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if servers.deleted.Load() {
+				w.Header().Set("Date", expires.Format(http.TimeFormat))
+			}
+			page.ServeHTTP(w, r)
+		}))
+		p := b.Open(t, url, 400)
+		p.Shows("One click")
+		p.Click("#getaredis")
+		p.Shows(running...)
+
+		servers.deleted.Store(true)
+		p.Call("Page.reload", nil, nil)
+		p.Shows("Your Redis was deleted.", "Its time is over.")
+	})
+
 	t.Run("errors", func(t *testing.T) {
 		answers := make(chan error, 1)
 		page := (&fake{request: func(context.Context, string) (Server, error) { return server, <-answers }}).handler()
 		url, s := serve(t, page)
 		p := b.Open(t, url, 400)
 		p.Shows("One click")
-		for name, err := range map[string]error{"refused": ErrCallerLimit, "no-room": ErrNoRoom, "error": errors.New("etcd is down")} {
-			answers <- err
+		for _, c := range []struct {
+			name string
+			err  error
+			want string
+		}{
+			{"no-room", ErrNoRoom, "No Redis is available right now."},
+			{"refused", ErrCallerLimit, "You have reached the limit."},
+			{"error", errors.New("etcd is down"), "No Redis is available right now."},
+		} {
+			answers <- c.err
 			p.Click("#getaredis")
-			p.Shows(err.Error(), "Get A Redis")
-			p.Picture(name)
+			if text := p.Shows(c.want, "Get A Redis"); strings.Contains(text, c.err.Error()) {
+				t.Errorf("visitors see %q", c.err)
+			}
+			p.Picture(c.name)
 		}
 		answers <- nil
 		p.Click("#getaredis")
@@ -163,7 +192,7 @@ func TestPage(t *testing.T) {
 		p = b.Open(t, url, 400)
 		p.Shows("One click")
 		p.Click("#getaredis")
-		p.Shows("The server answered with error 503.", "Get A Redis")
+		p.Shows("(error 503)", "Get A Redis")
 	})
 
 	t.Run("keyboard", func(t *testing.T) {
