@@ -16,7 +16,7 @@ import (
 // Header is in each request of the pages. Browsers let no other site send it. For a Local console, its value is the token.
 const Header = "Devctl-Console"
 
-// pathSession answers GET with a Session.
+// pathSession answers GET with a welcome.
 const pathSession = "/session"
 
 // The hashes of the scripts in index.html that are not files.
@@ -50,6 +50,23 @@ type Session struct {
 	Logout string         `json:"logout,omitempty"` // the page that signs the user out
 }
 
+// welcome is what the pages learn at their start.
+type welcome struct {
+	Session
+	// Alarms has the name of the alarm that each code raises, so that the pages do not list a problem twice.
+	Alarms map[api.Code]string `json:"alarms"`
+}
+
+func welcomeFor(session Session) welcome {
+	out := welcome{Session: session, Alarms: map[api.Code]string{}}
+	for _, code := range api.Codes() {
+		if name := code.Alarm().Rule.Name; name != "" {
+			out.Alarms[code] = name
+		}
+	}
+	return out
+}
+
 // Admit returns who has sent a request, and the controllers' API with this user's rights.
 type Admit func(*http.Request) (Session, http.Handler, error)
 
@@ -76,7 +93,7 @@ func answer(w http.ResponseWriter, r *http.Request, admit Admit) error {
 	case err != nil:
 		return err
 	case r.Method == http.MethodGet && r.URL.Path == pathSession:
-		httpbody.WriteJSON(w, http.StatusOK, session)
+		httpbody.WriteJSON(w, http.StatusOK, welcomeFor(session))
 	case slices.Contains(allowed[r.Method], r.URL.Path):
 		controllers.ServeHTTP(w, r)
 	default:

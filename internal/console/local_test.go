@@ -73,7 +73,7 @@ func TestRequests(t *testing.T) {
 		want    string
 	}{
 		{"GET /", nil, 200, "<title>"},
-		{"GET /session", []string{token}, 200, `{"stack":"test","user":"alice","role":"viewer"}`},
+		{"GET /session", []string{token}, 200, `{"stack":"test","user":"alice","role":"viewer",`},
 		{"GET /v1/events?after=3", []string{token, "Sec-Fetch-Site: same-origin"}, 200, "passed /v1/events?after=3"},
 		{"PUT /v1/drain", []string{token, "Host: localhost:8800"}, 200, "passed"},
 		{"GET /v1/status", nil, 403, "own pages"},

@@ -2,7 +2,9 @@ package e2e
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -14,7 +16,8 @@ import (
 const consoleServices = `services:
   shop:
     build: ./web
-    ports: [{target: 8080, published: "8080", app_protocol: http}]
+    expose: [8080]
+    x-devctl: {host: shop.example.test}
     environment: {COLOUR: green}
     deploy: {replicas: 2}
   wiki: {build: ./web, volumes: ["articles:/data"]}
@@ -26,6 +29,7 @@ func TestConsole(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2econsole", "198.18.121.0/24")
 	s.serve(t, consoleServices)
+	s.withPages(t)
 	s.withoutRedis(t)
 	s.editSpec(t, "count: 3", "count: 1")
 	s.editSpec(t, "config:\n", "config:\n  devctl:monitoring: {}\n")
@@ -33,6 +37,7 @@ func TestConsole(t *testing.T) {
 	b := browser.Start(t, s.endpoint())
 
 	s.step(t, "services", func(t *testing.T, s *stack) { s.openConsole(t, b).changeServices(s) })
+	s.step(t, "slow and failed requests", func(t *testing.T, s *stack) { s.openConsole(t, b).findRequests(s) })
 	s.step(t, "a stopped service", func(t *testing.T, s *stack) {
 		p := s.openConsole(t, b)
 		p.act("services?name=wiki", "Stop wiki", "")
@@ -48,6 +53,7 @@ func TestConsole(t *testing.T) {
 		}
 		p.Picture("history")
 	})
+	s.step(t, "the public page", func(t *testing.T, s *stack) { visitorGetsRedis(t, s, b) })
 	s.step(t, "drain", func(t *testing.T, s *stack) {
 		p := s.openConsole(t, b)
 		p.act("nodes?name=worker-2", "Drain worker-2", "")
@@ -104,7 +110,7 @@ func (s *stack) openConsole(t *testing.T, b *browser.Browser, flags ...string) c
 	if err != nil {
 		t.Fatalf("read the link: %v", err)
 	}
-	p := consoleTab{Tab: b.Open(t, strings.TrimSpace(link), 1360), t: t}
+	p := consoleTab{Tab: b.Open(t, strings.TrimSpace(link), 1280), t: t}
 	t.Cleanup(p.Close)
 	p.url, _, _ = strings.Cut(link, "#")
 	p.Shows(s.name, "main-1", "worker-2", "shop", "MiB")
@@ -154,13 +160,16 @@ func (p consoleTab) changeServices(s *stack) {
 		})
 	}
 	deploys("services?name=shop", "Restart shop")
-	p.Fill("[type=search]", "stopped")
-	p.Shows("Stopped app-shop-1", "Stopped app-shop-2")
+	p.Fill("[type=search]", "stops")
+	p.Shows("shop-1 | ", "shop-2 | ")
 	p.Picture("service")
 
 	s.write(p.t, "stacks/team.yaml", strings.Replace(consoleServices, "green", "blue", 1))
 	s.must(p.t, "deploy")
 	p.page("deployments", "changes shop", "environment: COLOUR")
+	p.Activate("[aria-label='Roll back to release 1']")
+	p.Until(browser.Exists("dialog") + "?.innerText.includes('environment: COLOUR')")
+	p.Press("Escape")
 	deploys("deployments", "Roll back to release 1")
 	p.Has("[aria-label='Roll back to release 2']")
 	p.Shows("rollback to #1", "admin")
@@ -168,11 +177,63 @@ func (p consoleTab) changeServices(s *stack) {
 
 	p.page("overview", "Release #3", "rollback to #1", "2 of 2")
 	p.page("events")
-	if text := p.Shows("rollback of shop to release 1 requested by admin", "release 3 is live"); strings.Contains(text, "new deployment") {
+	if text := p.Shows("rollback of shop to release 1 requested by admin", "release 3 is live as a rollback"); strings.Contains(text, "new deployment") {
 		p.t.Errorf("the events show details:\n%s", text)
 	}
 	p.Click("[type=checkbox]")
 	p.Shows("new deployment", "app-shop-1")
+}
+
+func (p consoleTab) findRequests(s *stack) {
+	const host = "shop.example.test"
+	client := visitor(s.endpoint(), rootsOf(s.outputs(p.t).CA), false)
+	if _, err := fetch(client, "https://"+host+"/report?token=hidden"); err != nil {
+		p.t.Fatal(err)
+	}
+	for range 60 { // more than the log takes
+		_, _ = fetch(client, "https://"+host+"/broken") // it is an error
+		_, _ = fetch(client, "https://"+host+"/served") // or the status would report an outage
+	}
+
+	p.page("services?name=shop")
+	p.Activate(".facts [href*=host]")
+	for _, line := range []string{" 200 GET /report ", " 500 GET /broken ", " left out "} {
+		if text := p.Shows(host + line); unlogged.MatchString(text) {
+			p.t.Errorf("the console shows:\n%s", text)
+		}
+		s.awaitOutput(p.t, host+line, "logs", host)
+	}
+	p.Picture("requests")
+	p.page("logs", "shop-1 | ")
+	p.Picture("logs")
+}
+
+// visitorGetsRedis uses the public page until an admin deletes the server. The tab reports each violation of the page's policy.
+func visitorGetsRedis(t *testing.T, s *stack, b *browser.Browser) {
+	url := s.pages(t).Page
+	resp, err := http.Get(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if policy := resp.Header.Get("Content-Security-Policy"); !strings.HasPrefix(policy, "default-src 'none'") {
+		t.Errorf("the page's policy is %q", policy)
+	}
+
+	p := b.Open(t, url, 1280)
+	defer p.Close()
+	p.Shows("One click")
+	p.Click("#getaredis")
+	p.Shows("Your Redis is ready.", s.endpoint()+":", "MB in use")
+	p.Picture("public")
+
+	var servers []struct{ Name string }
+	if err := json.Unmarshal([]byte(s.must(t, "redis", "list", "-o", "json").stdout), &servers); err != nil || len(servers) != 1 {
+		t.Fatalf("the servers are %+v: %v", servers, err)
+	}
+	s.must(t, "redis", "delete", servers[0].Name, "--yes", "--no-backup")
+	p.Call("Page.reload", nil, nil)
+	p.Shows("Your Redis was deleted.\nYou can get a new one.")
 }
 
 func (p consoleTab) changeData(s *stack) {

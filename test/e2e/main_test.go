@@ -12,7 +12,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"devctl/api"
-	"devctl/test/browser"
 	"devctl/test/poll"
 	"devctl/test/program"
 )
@@ -83,10 +82,6 @@ func TestFromNothingToDestroyed(t *testing.T) {
 
 	t.Run("anybody gets a Redis", func(t *testing.T) {
 		poll.Until(t, "the page creates one", responds("POST", "http://198.18.90.10:8080/instance", 200, `"IP": "198.18.90.10"`))
-		p := browser.Start(t, s.endpoint()).Open(t, "http://198.18.90.10:8080", 1200)
-		p.Shows("One click")
-		p.Click("#getaredis")
-		p.Shows("Your Redis is ready.", "198.18.90.10:", "MB in use")
 		poll.Until(t, "mr-redis answers", responds("GET", "http://198.18.90.10:5656/v1/STATUS", 200, "[]"))
 	})
 

@@ -99,7 +99,7 @@ var owners = []owner{
 
 	{area: "monitoring", tests: "Monitoring",
 		paths: "internal/kinds/observability/monitoring/... internal/kinds/observability/alarms/... internal/cli/alarmcmd"},
-	{area: "monitoring", tests: "Console", paths: "internal/console/... internal/cli/consolecmd test/browser"},
+	{area: "monitoring", tests: "Console", paths: "internal/console/... internal/cli/consolecmd internal/redis/getaredis test/browser"},
 
 	{area: "security", tests: "Certificates SecretsStaySecret", packages: "internal/controller",
 		repeats: "CertificatesExpire TLSBetweenNodes",

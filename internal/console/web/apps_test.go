@@ -35,6 +35,7 @@ func startsWithApps(t *testing.T, b *browser.Browser) {
 		}
 	}
 	v.Has("tr:has([href$='name=orders']) [data-title=Primary] [href$=worker-1]")
+	v.Has("tr:has([href$='name=shop']) [data-title=Nodes] [href$=worker-3]")
 	v.Has("[data-node=worker-3] .chip[href$='name=web']")
 }
 
@@ -60,7 +61,7 @@ func followsConditions(t *testing.T, b *browser.Browser) {
 			v := open(t, b, s, api.Viewer, desktop)
 
 			v.inState(name, c.state)
-			v.Until(browser.Exists(".topbar .badge") + fmt.Sprintf(".innerText == %q", c.top))
+			v.inTopBar(c.top)
 			if text := v.Shows(); strings.Contains(text, ".service") || strings.Contains(text, "services-proxy") {
 				t.Errorf("the overview names a unit:\n%s", text)
 			}
@@ -117,6 +118,7 @@ func asksAgain(t *testing.T, b *browser.Browser) {
 	v.Activate("[aria-label='Roll back to release 1']")
 	v.locked(func() {
 		s.history.Deployed, s.history.Services = "second", api.ServiceVersions{"shop": "2", "forum": "1"}
+		s.history.Releases[0].RollbackChanges = nil // as from older controllers
 		v.refusals[api.PathRollback] = &api.Error{Status: http.StatusConflict, Message: "there is another deployment"}
 	})
 	v.Activate("dialog [type=submit]")
@@ -127,15 +129,80 @@ func asksAgain(t *testing.T, b *browser.Browser) {
 	v.confirm(`POST /v1/rollback {"number":1,"base":"second"}`)
 }
 
-func resumesLogs(t *testing.T, b *browser.Browser) {
-	v := open(t, b, healthyStack(), api.Viewer, desktop)
-	v.page("logs?name=service/shop", "80 lines")
-	v.Eval("window.box = document.querySelector('.journal'), box.scrollTop = 50")
-	v.Shows("paused")
-	v.locked(func() { v.stack.log("GET /later") })
-	v.Eval("box.scrollTop = box.scrollHeight")
-	v.Shows("81 lines", "/later")
+// inTopBar waits until the top bar shows a state.
+func (v *visit) inTopBar(state string) {
+	v.t.Helper()
+	v.Until(browser.Exists(".topbar .badge") + fmt.Sprintf(".innerText == %q", state))
+}
 
-	v.Fill("[type=search]", "absent")
-	v.Shows("No match in the last 81 lines, since ")
+func followsStop(t *testing.T, b *browser.Browser) {
+	s := healthyStack()
+	shop := &s.status.Services[1]
+	shop.Stopped = true
+	shop.Instances = 0
+	stopped := api.CodeServiceStopped.Of("shop", "service shop is stopped")
+	s.status.Settled = false
+	s.status.Add(stopped, api.CodeInstanceChanging.Of("shop", "app-shop-1.service stops"))
+	v := open(t, b, s, api.Viewer, desktop)
+	v.inState("shop", "stopping")
+	v.inTopBar("shop stopping")
+	if text := v.Shows(); strings.Contains(text, "3 of 0") {
+		t.Errorf("the overview shows:\n%s", text)
+	}
+	v.picture("stopping", "overview")
+
+	v.locked(func() {
+		shop.Ready = 0
+		s.status.Settled = true
+		s.status.Conditions = nil
+		s.status.Add(stopped)
+	})
+	v.inState("shop", "stopped")
+	v.inTopBar("shop stopped")
+	v.locked(func() {
+		s.alarms.Firing = []api.Alarm{{Name: "Test", Severity: api.SeverityWarning, Summary: "a test"}}
+	})
+	v.inTopBar("shop stopped, 1 alarm")
+}
+
+func listsCauseOnce(t *testing.T, b *browser.Browser) {
+	s := healthyStack()
+	s.status.Add(api.CodeTaskFailed.Of("report", "task report failed"))
+	for n := range 81 {
+		host := fmt.Sprintf("h%02d.example.com", n)
+		s.status.Add(api.CodeHTTPSUnissued.Of(host, "%s has no certificate", host).WithNext("check the issuer"))
+	}
+	for _, alarm := range []api.Alarm{
+		{Name: "TaskFailed", Summary: "repeated", Labels: api.Labels{"service": "report"}},
+		{Name: "Degraded", Summary: "repeated", Labels: api.Labels{"code": string(api.CodeHTTPSUnissued)}},
+		{Name: "Degraded", Summary: "it has just ended", Labels: api.Labels{"code": string(api.CodeUnitFailing)}},
+		{Name: "FewOrders", Summary: "a rule of the user"},
+	} {
+		alarm.Severity = api.SeverityWarning
+		s.alarms.Firing = append(s.alarms.Firing, alarm)
+	}
+
+	v := open(t, b, s, api.Viewer, desktop)
+	v.Shows("task report failed", "and 78 more", "it has just ended", "a rule of the user")
+	v.Until("document.querySelectorAll('.problems li').length == 4")
+	v.picture("one-cause", "overview")
+}
+
+// followsRollback checks that no release is current until the rollback has worked, as in devctl history.
+func followsRollback(t *testing.T, b *browser.Browser) {
+	s := healthyStack()
+	v := open(t, b, s, api.Operator, desktop)
+	v.page("deployments", "#2 current")
+
+	first := s.history.Releases[0].Services
+	v.locked(func() { s.history.Services = first })
+	v.Has("[aria-label='Roll back to release 2']")
+	if text := v.Shows(); strings.Contains(text, "current") {
+		t.Errorf("during the rollback, it shows:\n%s", text)
+	}
+
+	v.locked(func() {
+		s.history.Releases = append(s.history.Releases, api.Release{Number: 3, Services: first, RollbackTo: 1})
+	})
+	v.Shows("#3 current")
 }

@@ -16,8 +16,8 @@ import (
 
 // pages has a text of each page in each state of a stack.
 var pages = []struct{ address, healthy, problems, empty string }{
-	{"overview", "25%", "worker-2 is down", "No events"},
-	{"nodes", "4 GiB", "missing", "198.18.0.11"},
+	{"overview", "25%", "worker-2 stopped sending", "No events"},
+	{"nodes", "4 GiB of 20 GiB", "missing", "198.18.0.11"},
 	{"nodes?name=worker-1", "item/79 200", "shop: out of memory", "Waiting for lines"},
 	{"services", "90 MiB", "degraded", "No services"},
 	{"services?name=shop", "item/79 200", "unknown", "shop does not exist"},
@@ -31,7 +31,7 @@ var pages = []struct{ address, healthy, problems, empty string }{
 	{"backups", "12,345", "worker-2 does not respond", "No backups"},
 	{"alarms", "No alarm fires", "node=worker-2", "Monitoring is off"},
 	{"events", "worker-1 has joined", "worker-2 is gone", "No events"},
-	{"logs", "80 lines", "80 lines", "Waiting for lines"},
+	{"logs", "shop-1 | GET /shop/item/79", "80 lines", "Waiting for lines"},
 }
 
 func (v *visit) picture(state, address string) {
@@ -52,7 +52,9 @@ func TestHealthyStack(t *testing.T) {
 		v.picture("healthy", p.address)
 	}
 	v.page("services?name=report", "Last success\n1 h ago", "Next run\nin 22 h")
-	v.page("backups", "volume articles 4 MiB", "Redis server cache 1 MiB", "PostgreSQL server orders")
+	v.page("backups", "volume articles 4 MiB", "Redis server cache 1 MiB", "PostgreSQL server orders", "volume pictures 126 KiB")
+	v.Until(browser.Exists("td code") + ".getClientRects().length == 1")
+	v.page("nodes", "Memory used", "Disk used")
 	v.page("services?name=wiki", "198.18.0.10:2222 closed", "1 h ago, it ran out of memory")
 	v.page("volumes", "7 MiB")
 	v.page("services?name=shop", "15%")
@@ -76,6 +78,8 @@ func TestPages(t *testing.T) {
 		"other page": closesDialog,
 		"apps first": startsWithApps, "states": followsConditions, "events": hidesDetails, "releases": namesSources,
 		"overtaken": asksAgain, "server in use": explainsUse, "unsaved server": keepsUnsavedServer, "scroll": resumesLogs,
+		"search": searchesNewLines, "requests": showsRequests, "stop": followsStop, "one cause": listsCauseOnce,
+		"rollback": followsRollback, "lost reply": renamesChangedRequest,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, b) })
 	}
@@ -147,7 +151,7 @@ func keepsText(t *testing.T, b *browser.Browser) {
 				v.stack.fail()
 				v.rename = strings.NewReplacer(append(inJSON, "https://", "javascript:", "wiki", "constructor")...)
 			})
-			v.Shows(markup + " is down")
+			v.Shows(markup + " stopped sending")
 			for _, p := range pages {
 				v.page(strings.NewReplacer(inAddress...).Replace(p.address), markup)
 				if found := v.Eval(browser.Exists("main img, a:not([href^='#/'])") + "?.outerHTML"); found != nil {
@@ -244,7 +248,7 @@ func sendsActions(t *testing.T, b *browser.Browser) {
 	v.page("deployments")
 	v.Activate("[aria-label='Roll back to release 1']")
 	v.locked(func() { s.history.Deployed, s.history.Releases[1].Number = "second", 3 })
-	v.Shows("removes wiki", "#3")
+	v.Shows("It returns to commit 9b1d77c0.", "image: shop:2 → shop:1", "removes wiki", "#3")
 	v.Picture("roll-back")
 	v.confirm(`POST /v1/rollback {"number":1,"base":"first"}`)
 

@@ -116,3 +116,23 @@ func explainsUse(t *testing.T, b *browser.Browser) {
 	v.Shows("It is in use by shop.")
 	v.Until("!" + browser.Exists("dialog input, dialog [type=submit]"))
 }
+
+// renamesChangedRequest checks the IDs of requests. For a known one, the controllers confirm the server that it has created.
+func renamesChangedRequest(t *testing.T, b *browser.Browser) {
+	v := open(t, b, healthyStack(), api.Operator, desktop)
+	v.page("redis")
+	v.Activate("[aria-label='Create server']")
+	v.Fill("dialog [name=name]", "jobs")
+	for n, memory := range []string{"64", "64", "128"} {
+		lost := &api.Error{Status: http.StatusBadGateway, Message: fmt.Sprintf("reply %d is lost", n)}
+		v.locked(func() { v.refusals[api.PathRedis] = lost })
+		v.Fill("dialog [name=memory]", memory)
+		v.Press("Enter")
+		v.Shows(lost.Message)
+	}
+	v.locked(func() {
+		if sent := v.refused; len(sent) != 3 || sent[0] != sent[1] || sent[1] == sent[2] {
+			t.Errorf("the requests are %q", sent)
+		}
+	})
+}

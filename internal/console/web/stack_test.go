@@ -12,17 +12,18 @@ const mib = 1 << 20
 
 // stack is a state that the pages must show. TestConsole in test/e2e uses them with real controllers.
 type stack struct {
-	status     api.Status
-	inventory  api.Inventory
-	history    api.History
-	appHistory api.History
-	alarms     api.Alarms
-	redis      []api.RedisServerStatus
-	backups    []api.Backup
-	events     []api.Event
-	journal    []api.JournalLine
-	uptimes    map[string]api.Uptimes
-	sizes      map[string]api.VolumeSizes
+	status       api.Status
+	inventory    api.Inventory
+	history      api.History
+	appHistory   api.History
+	alarms       api.Alarms
+	redis        []api.RedisServerStatus
+	backups      []api.Backup
+	events       []api.Event
+	journal      []api.JournalLine
+	proxyJournal []api.JournalLine
+	uptimes      map[string]api.Uptimes
+	sizes        map[string]api.VolumeSizes
 }
 
 func emptyStack() *stack {
@@ -49,7 +50,13 @@ func healthyStack() *stack {
 	s.events = []api.Event{{Seq: 1, Time: hourAgo, Level: "info", Node: "worker-1", Message: "worker-1 has joined"}}
 	s.events = append(s.events, api.Event{Seq: 2, Time: hourAgo, Level: "info", Message: "services-proxy.service is updated", Detail: true})
 	for n := range 80 {
-		s.log(fmt.Sprintf("GET /shop/item/%d \x1b[32m200\x1b[0m", n))
+		s.log(fmt.Sprintf("app-shop-1-654e8d[7]: GET /shop/item/%d \x1b[32m200\x1b[0m", n))
+	}
+	for _, text := range []string{
+		"[NOTICE] (1) : Reloading HAProxy", "request shop.example.com 200 GET /<b>cart</b> 4012 ms from 192.0.2.1",
+		"request shop.example.com left out 7 more slow or failed requests in 10 s", "request a.example.org 500 GET / 2 ms from 192.0.2.1",
+	} {
+		s.proxyJournal = append(s.proxyJournal, api.JournalLine{Node: "worker-1", Time: time.Now(), Text: "services-proxy[7]: " + text})
 	}
 	return s
 }
@@ -73,6 +80,10 @@ func (s *stack) addServices(at time.Time) {
 		{Number: 2, Time: at, Services: s.history.Services, Changes: []api.ServiceChange{
 			{Service: "shop", Action: "changes", Details: []string{"image: shop:1 → shop:2"}}, {Service: "wiki", Action: "adds"},
 		}},
+	}
+	s.history.Releases[0].Commit.Hash = "9b1d77c0e5a3"
+	s.history.Releases[0].RollbackChanges = []api.ServiceChange{
+		{Service: "shop", Action: "changes", Details: []string{"image: shop:2 → shop:1"}}, {Service: "wiki", Action: "removes"},
 	}
 	s.history.Releases[1].Source = api.Source{User: "ci", Caller: "runner on build-7", Commit: api.Commit{Hash: "4f9c2e1ab07d"}}
 }
@@ -100,6 +111,7 @@ func (s *stack) addData(at time.Time) {
 	s.backups = []api.Backup{{Name: "20260131-080000", Time: at, Keys: 12345, Size: 5 * mib, Volumes: 1}}
 	s.backups[0].Parts = []api.BackupPart{
 		{Name: "volume articles", Size: 4 * mib}, {Name: "Redis server cache", Size: mib}, {Name: "PostgreSQL server orders"},
+		{Name: "volume pictures", Size: 125<<10 + 1}, {Name: "replicated volume uploads", Size: 3 * mib}, {Name: "certificates", Size: 900},
 	}
 	s.status.Backups = api.BackupStatus{Last: &s.backups[0], Snapshot: at}
 }

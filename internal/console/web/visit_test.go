@@ -19,9 +19,10 @@ import (
 	"devctl/internal/console"
 	"devctl/test/browser"
 	"devctl/test/poll"
+	"devctl/units"
 )
 
-const desktop, phone = 1360, 320 // widths of screens
+const desktop, phone = 1280, 320 // widths of screens
 
 // visit is a tab with the real console, which gets its answers from a stack.
 type visit struct {
@@ -37,6 +38,7 @@ type visit struct {
 	rename   *strings.Replacer     // for the JSON of all answers
 	refusals map[string]*api.Error // by path
 	requests []string              // all but GET, with their bodies
+	refused  []string              // their addresses
 }
 
 func open(t *testing.T, b *browser.Browser, s *stack, role api.AccessRole, width int) *visit {
@@ -97,6 +99,7 @@ func (v *visit) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer v.mu.Unlock()
 	switch s, refusal := v.stack, v.refusals[r.URL.Path]; {
 	case refusal != nil:
+		v.refused = append(v.refused, r.URL.String())
 		httpbody.WriteJSON(w, refusal.Status, refusal)
 	case r.Method != http.MethodGet:
 		body, _ := io.ReadAll(r.Body)
@@ -125,11 +128,16 @@ func (v *visit) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (v *visit) follow(w http.ResponseWriter, r *http.Request) {
 	v.streams.Add(1)
 	defer v.streams.Add(-1)
+	journal := &v.stack.journal
+	if r.FormValue("unit") == units.ServicesProxyName {
+		journal = &v.stack.proxyJournal
+	}
+
 	sent := 0
 	for range backoff.Ticks(r.Context(), 100*time.Millisecond) {
 		v.locked(func() {
-			writeLines(w, v.rename, v.stack.journal[sent:]...)
-			sent = len(v.stack.journal)
+			writeLines(w, v.rename, (*journal)[sent:]...)
+			sent = len(*journal)
 		})
 		_ = http.NewResponseController(w).Flush()
 	}

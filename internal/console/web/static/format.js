@@ -12,9 +12,10 @@ export const contains = (text, filter) => filter.toLowerCase().split(/\s+/).ever
 
 export function bytes(value) {
   if (value == null) return none;
-  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, value)) / 10));
+  if (value < MiB) return `${Math.ceil(value / 1024)} KiB`; // as devctl rounds
+  const power = Math.min(4, Math.floor(Math.log2(value) / 10));
   const size = value / 1024 ** power;
-  return `${size < 100 ? number(size) : Math.round(size)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+  return `${size < 100 ? number(size) : Math.round(size)} ${["MiB", "GiB", "TiB"][power - 2]}`;
 }
 
 export function percent(share) {

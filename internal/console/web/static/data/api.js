@@ -6,7 +6,7 @@ const roles = ["viewer", "previewer", "operator", "admin"];
 const readTimeout = 10_000; // also between two lines of a stream, which has an empty one every 3 s
 const writeTimeout = 60_000;
 
-// session has the stack, the user and the role, or an error.
+// session has the stack, the user, the role and the alarm of each code, or an error.
 export const session = new Store({});
 
 // may only decides which buttons exist. The controllers check each request.

@@ -8,21 +8,34 @@ const linesKept = 2000;
 const showPause = 200; // so that a busy service does not cause a render for each line
 const retryPause = 2000;
 const colours = /\x1b\[[0-9;]*[A-Za-z]/g;
+const proxy = "services-proxy.service";
 
 let lastID = 0;
 
-// useJournal returns { entries, error } for a source: { service }, { unit } or { node }. A hidden tab frees its connection.
+// requestFor returns the request in a line of the proxy's journal, if it is for a host. The Go package haproxy writes these lines.
+function requestFor(host, text) {
+  const [, request, name] = text.match(/^\S+: request ((\S+) .*)$/) ?? [];
+  return name && [name, name.replace(/^[^.]*/, "*")].includes(host) ? request : null;
+}
+
+// textOf returns what a line shows, or null if it does not belong to the source. An instance has the name that devctl prints.
+function textOf({ host, service }, { problem, text = "" }) {
+  if (problem) return problem;
+  if (host) return requestFor(host, text);
+  return (service ? text.replace(/^app-(\S+?)(-[0-9a-f]{6})?\[\d+\]: /, "$1 | ") : text).replace(colours, "");
+}
+
+// useJournal returns { entries, error } for a source: { service }, { host }, { unit } or { node }. A hidden tab frees its connection.
 export function useJournal(source) {
   const [journal, setJournal] = useState({});
   const [attempt, setAttempt] = useState(0);
   const shown = useStore(visible);
-  const path = withQuery("v1/journal", { ...source, lines: oldLines, follow: true });
   useEffect(() => {
     if (!shown) return;
     const stop = new AbortController();
     let left = false;
     let retry;
-    follow(path, stop, (entries) => setJournal({ entries })).catch((error) => {
+    follow(source, stop, (entries) => setJournal({ entries })).catch((error) => {
       if (left) return;
       setJournal((last) => ({ ...last, error }));
       retry = setTimeout(() => setAttempt(attempt + 1), retryPause);
@@ -32,11 +45,12 @@ export function useJournal(source) {
       stop.abort();
       clearTimeout(retry);
     };
-  }, [path, shown, attempt]);
+  }, [JSON.stringify(source), shown, attempt]);
   return journal;
 }
 
-async function follow(path, stop, show) {
+async function follow(source, stop, show) {
+  const path = withQuery("v1/journal", { ...(source.host ? { unit: proxy } : source), lines: oldLines, follow: true });
   const times = new Map(); // of each node's last line, for lines without one
   let entries = [];
   let timer;
@@ -52,7 +66,8 @@ async function follow(path, stop, show) {
       if (!line) continue;
       if (line.time) times.set(line.node, Date.parse(line.time));
       const time = line.problem ? Date.now() : (times.get(line.node) ?? Date.now());
-      entries.push({ ...line, id: ++lastID, time, text: (line.problem ?? line.text ?? "").replace(colours, "") });
+      const text = textOf(source, line);
+      if (text !== null) entries.push({ ...line, id: ++lastID, time, text });
     }
   } finally {
     if (timer) flush();

@@ -18,7 +18,9 @@ export function describe(status, inventory, alarms, redisServers) {
 
   const settings = new Map(inventory?.services?.map((service) => [service.name, service]));
   stack.services = (status.services ?? []).map((service) => {
-    return judge({ ...settings.get(service.name), ...service }, ofService(stack, service.name), usualState(service));
+    const judged = judge({ ...settings.get(service.name), ...service }, ofService(stack, service.name), usualState(service));
+    const stopping = service.stopped && (service.ready > 0 || judged.conditions.some(isChange));
+    return stopping ? { ...judged, stopping, state: busy("stopping") } : judged;
   });
 
   const server = (engine, thing, usual) => {
@@ -34,7 +36,7 @@ export function describe(status, inventory, alarms, redisServers) {
   stack.cluster = status.redis?.state && status.redis.state !== "none" && judge(status.redis, ofCluster(stack), ok("running"));
 
   stack.alarms = worstFirst((alarms?.firing ?? []).filter((alarm) => !alarm.silenced).map((alarm) => ({ ...alarm, state: alarmState(alarm) })));
-  stack.state = stackState(stack);
+  stack.state = withAlarms(stackState(stack), stack);
   return stack;
 }
 
@@ -62,15 +64,26 @@ function usualState({ trigger, running, last, instances }) {
   return idle(last ? "done" : "waiting");
 }
 
-function stackState({ verdict, conditions, alarms, settled }) {
+const isChange = ({ code, severity }) => code === "instance-changing" && severity === "progress";
+
+function stackState({ verdict, conditions, services, settled }) {
   if (verdict === "down") return bad("Down");
   if (verdict !== "healthy") return warn("Degraded");
-  if (alarms.length > 0) return { tone: alarms[0].state.tone, text: `Healthy, ${count(alarms.length, "alarm")}` };
-  if (!settled || conditions.some((c) => c.code === "instance-changing" && c.severity === "progress")) return busy("Deploying");
 
-  const stopped = conditions.filter((c) => c.code === "service-stopped");
-  if (stopped.length === 0) return ok("Healthy");
-  return idle(`${stopped.length > 1 ? count(stopped.length, "service") : stopped[0].subject} stopped`);
+  const named = (names) => (names.length > 1 ? count(names.length, "service") : names[0]);
+  const stopping = services.filter((service) => service.stopping).map((service) => service.name);
+  if (conditions.some((c) => isChange(c) && !stopping.includes(c.subject))) return busy("Deploying");
+  if (stopping.length > 0) return busy(`${named(stopping)} stopping`);
+  if (!settled) return busy("Deploying");
+
+  const stopped = conditions.filter((c) => c.code === "service-stopped").map((c) => c.subject);
+  return stopped.length > 0 ? idle(`${named(stopped)} stopped`) : ok("Healthy");
+}
+
+// withAlarms adds the alarms to the state of a stack that would otherwise look fine.
+function withAlarms(state, { verdict, alarms }) {
+  if (verdict !== "healthy" || alarms.length === 0) return state;
+  return { tone: alarms[0].state.tone, text: `${state.text}, ${count(alarms.length, "alarm")}` };
 }
 
 // unitsOf returns the units that a node reports, and the instances that it should report.
@@ -84,6 +97,13 @@ function unitsOf(node, instances, conditions) {
 }
 
 export const unitsOfService = (stack, service) => stack.units.filter((unit) => unit.service === service);
+
+// nodesOfService returns the names of the nodes on which a service or a task runs.
+export function nodesOfService(stack, { name, running }) {
+  return [...new Set([...unitsOfService(stack, name).map((unit) => unit.node), running?.node].filter(Boolean))];
+}
+
+export const hostsOf = ({ urls = [] }) => [...new Set(urls.map((url) => url.replace("https://", "").split("/")[0]))];
 
 // shardOf returns the number of the shard if the unit is a member of the Redis Cluster.
 export const shardOf = (unit) => unit.name.match(/^redis-(\d+)\.service$/)?.[1];

@@ -4,16 +4,16 @@ import { bad, busy, ok, warn } from "../data/states.js";
 import { bytes, count } from "../format.js";
 import { html } from "../html.js";
 import { Action } from "../parts/actions.js";
-import { ago, Badge, Card, code, Facts, Heading, link, Loaded, Problem, several } from "../parts/basics.js";
+import { ago, Badge, Card, Facts, Heading, link, Loaded, Problem, several } from "../parts/basics.js";
 import { Table } from "../parts/table.js";
 import { restorable } from "./postgres.js";
 
 const partChip = ({ name, size }) => html`<span class="chip">${name} <small>${size > 0 && bytes(size)}</small></span>`;
 
 const columns = {
-  Name: (backup) => code(backup.name),
+  Name: (backup) => html`<code class="unbroken">${backup.name}</code>`,
   Taken: (backup) => ago(backup.time),
-  Size: (backup) => bytes(backup.size),
+  Size: (backup) => html`<span class="unbroken">${bytes(backup.size)}</span>`,
   Parts: ({ parts = [], moreParts }) => several([...parts.map(partChip), ...(moreParts ? [`and ${moreParts} smaller`] : [])]),
   Verified: ({ verification }) => {
     if (!verification) return "never";

@@ -32,13 +32,15 @@ function question(history, release) {
       const now = error.status === 409 && (await historyOf(app));
       if (!now || now.deployed === deployed || now.app !== app) throw error;
       const message = "Another deployment came first, so nothing was changed. Check the changes above, and confirm again.";
-      throw Object.assign(new Error(message), { question: question(now, release) });
+      const target = now.releases.find(({ number }) => number === release.number);
+      throw target ? Object.assign(new Error(message), { question: question(now, target) }) : error;
     }
     return `Rolling back to release ${release.number}.`;
   }
   const staying = stopped.filter((name) => Object.hasOwn(release.services, name));
   const children = html`
-    <${Changes} changes=${difference(history, release)} />
+    <p>${release.commit ? html`It returns to commit ${commitOf(release)}.` : "Its commit is unknown."}</p>
+    <${Changes} changes=${release.rollbackChanges ?? difference(history, release)} />
     ${release.tasks && html`<p>It does not run ${list(release.tasks)} again.</p>`}
     ${staying.map((name) => html`<p>Service ${name} stays stopped until you start it.</p>`)}
     <p>Data stays as it is, so check that the older images can use it. Secrets keep their present values.</p>`;

@@ -1,23 +1,32 @@
+import { hostsOf } from "../data/stack.js";
 import { compare, shortUnit } from "../format.js";
 import { html, useMemo } from "../html.js";
 import { Heading } from "../parts/basics.js";
 import { Journal } from "../parts/journal.js";
 import { href } from "../route.js";
 
-const titles = { service: "Services", node: "Nodes", unit: "Units on all nodes" };
+const titles = { service: "Services", host: "Slow and failed requests", node: "Nodes", unit: "Units on all nodes" };
 
-// name is the source of the lines: service/web, node/main-1 or unit/etcd.service.
+// firstSource prefers a service that has visitors, and then one that is not a task.
+function firstSource({ services }) {
+  const lasting = services.filter((service) => !service.trigger && !service.environment);
+  const service = lasting.find(({ urls }) => urls) ?? lasting.find(({ ports }) => ports?.some((p) => p.published)) ?? lasting[0] ?? services[0];
+  return service ? ["service", service.name] : ["unit", "devctl-controller.service"];
+}
+
+// name is the source of the lines: service/web, host/example.com, node/main-1 or unit/etcd.service.
 export function Logs({ stack, name }) {
-  const first = useMemo(() => (stack.services[0] ? ["service", stack.services[0].name] : ["unit", "devctl-controller.service"]), []);
-  const [kind, chosen] = name?.match(/^(service|node|unit)\/(.+)/)?.slice(1) ?? first;
+  const first = useMemo(() => firstSource(stack), []);
+  const [kind, chosen] = name?.match(/^(service|host|node|unit)\/(.+)/)?.slice(1) ?? first;
   const sources = {
     service: [...stack.services.map((service) => service.name), ...stack.units.flatMap((unit) => unit.service ?? [])],
+    host: stack.services.flatMap(hostsOf),
     node: stack.nodes.map((node) => node.name),
     unit: stack.units.filter((unit) => !unit.service).map((unit) => unit.name),
   };
   sources[kind].push(chosen);
   const label = (kind, name) => (kind === "unit" ? shortUnit(name) : name);
-  const group = ([kind, names]) => html`
+  const group = ([kind, names]) => names.length > 0 && html`
     <optgroup label=${titles[kind]}>
       ${[...new Set(names)].sort(compare).map((name) => html`<option key=${name} value="${kind}/${name}">${label(kind, name)}</option>`)}
     </optgroup>`;
@@ -26,7 +35,10 @@ export function Logs({ stack, name }) {
     <select aria-label="Source" value="${kind}/${chosen}" onChange=${({ target }) => location.replace(href("logs", target.value))}>
       ${Object.entries(sources).map(group)}
     </select>`, [JSON.stringify(sources)]);
+  const texts = kind === "host"
+    ? { title: `Requests for ${chosen}`, empty: `No recent request was slow or has failed. The command "devctl logs ${chosen}" reads older ones.` }
+    : { title: label(kind, chosen) };
   return html`
     <${Heading} title="Logs">${choice}<//>
-    <div class="tall"><${Journal} key="${kind}/${chosen}" title=${label(kind, chosen)} source=${{ [kind]: chosen }} /></div>`;
+    <div class="tall"><${Journal} key="${kind}/${chosen}" source=${{ [kind]: chosen }} ...${texts} /></div>`;
 }

@@ -22,8 +22,8 @@ export function Nodes({ stack }) {
     Zone: (node) => node.zone,
     Address: (node) => code(node.address),
     CPU: (node) => cpuMeter(used.ofNode(node.name)),
-    Memory: (node) => memoryMeter(used.ofNode(node.name)),
-    Disk: (node) => diskMeter(used.ofNode(node.name)),
+    "Memory used": (node) => memoryMeter(used.ofNode(node.name)),
+    "Disk used": (node) => diskMeter(used.ofNode(node.name)),
   };
   const rows = stack.nodes.filter(({ name, state, zone, address }) => contains([name, state.text, zone, address].join(" "), filter));
   return html`

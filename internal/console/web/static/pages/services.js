@@ -1,18 +1,19 @@
 import { change } from "../data/api.js";
 import { status } from "../data/feeds.js";
 import { serviceQueries } from "../data/prometheus.js";
-import { unitsOfService } from "../data/stack.js";
+import { hostsOf, unitsOfService } from "../data/stack.js";
 import { worstFirst } from "../data/states.js";
 import { useUsage } from "../data/usage.js";
 import { bytes, compare, contains, list, percent } from "../format.js";
 import { html, useState } from "../html.js";
 import { Action } from "../parts/actions.js";
-import { ago, Card, code, Facts, Filter, Heading, link, NotFound, Until } from "../parts/basics.js";
+import { ago, Card, code, Facts, Filter, Heading, link, NotFound, several, Until } from "../parts/basics.js";
 import { Conditions } from "../parts/conditions.js";
 import { Journal } from "../parts/journal.js";
-import { addresses, lastSuccess, nextRun, readiness } from "../parts/services.js";
+import { addresses, lastSuccess, nextRun, placement, readiness } from "../parts/services.js";
 import { stateCell, Table } from "../parts/table.js";
 import { Workload } from "../parts/units.js";
+import { href } from "../route.js";
 
 const controls = {
   restart: { label: "Restart", progress: "Restarting", text: "Its instances restart in the same order as in a deployment." },
@@ -41,6 +42,7 @@ export function Services({ stack }) {
     Name: (service) => html`${link("services", service.name)}<p><small>${service.image}</small></p>`,
     State: stateCell,
     Ready: readiness,
+    Nodes: (service) => placement(stack, service),
     Address: (service) => addresses(stack, service),
     CPU: (service) => percent(used.ofUnits(unitsOfService(stack, service.name)).cpu),
     Memory: (service) => bytes(used.ofUnits(unitsOfService(stack, service.name)).memory),
@@ -97,6 +99,7 @@ export function Service({ stack, name }) {
     Ready: readiness(service),
     Image: code(service.image),
     Address: addresses(stack, service),
+    "Slow and failed requests": several(hostsOf(service).map((host) => html`<a href=${href("logs", `host/${host}`)}>${host}</a>`)),
     PostgreSQL: link("postgres", service.postgres),
     Redis: link("redis", service.redis),
     "Memory limit": bytes(service.memory),

@@ -11,7 +11,7 @@ const toast = new Store(null);
 route.listen(() => question.set(null)); // a question is about the page that has asked it
 
 // Action is a button for the users with a role. Its dialog keeps the children and the function run from the time of the click, so a live
-// update cannot change what the user confirms. run gets the values of the fields and an ID of this dialog, and returns a message.
+// update cannot change what the user confirms. run gets the values of the fields and an ID for them, and returns a message.
 // If its error has a question, that replaces the children and run. Without run, the dialog only explains.
 export function Action(props) {
   const { role, label, title, look = "" } = props;
@@ -41,13 +41,16 @@ export function Dialog() {
 function Question({ id, label, title, look, run, children }) {
   const dialog = useRef();
   const [{ busy, error }, setProgress] = useState({});
+  const requests = useRef({}).current; // a request that is sent again keeps its ID, unless the user has changed it
   useLayoutEffect(() => dialog.current.showModal(), []);
   async function submit(event) {
     event.preventDefault();
     if (busy) return;
     setProgress({ busy: true });
+    const fields = Object.fromEntries(new FormData(event.target));
+    const request = (requests[JSON.stringify(fields)] ??= crypto.randomUUID());
     try {
-      toast.set({ text: await run(Object.fromEntries(new FormData(event.target)), id) });
+      toast.set({ text: await run(fields, request) });
       dialog.current?.close();
     } catch (error) {
       if (dialog.current && error.question) question.set({ ...question.value, ...error.question });

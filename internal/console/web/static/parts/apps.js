@@ -6,7 +6,7 @@ import { compare, count } from "../format.js";
 import { html } from "../html.js";
 import { href } from "../route.js";
 import { ago, Card, link, several } from "./basics.js";
-import { addresses, commitOf, currentRelease, readiness, rollbackOf } from "./services.js";
+import { addresses, commitOf, currentRelease, placement, readiness, rollbackOf } from "./services.js";
 import { stateCell, Table } from "./table.js";
 
 // troubleFirst keeps a stopped service in its place.
@@ -28,6 +28,7 @@ export function Apps({ stack }) {
   const columns = {
     Name: (service) => link("services", service.name),
     State: stateCell,
+    Nodes: (service) => placement(stack, service),
     Address: (service) => addresses(stack, service),
     Ready: readiness,
   };

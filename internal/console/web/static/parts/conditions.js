@@ -1,4 +1,5 @@
 // What is wrong with the stack or with one thing, and what to do.
+import { session } from "../data/api.js";
 import { isTroubled, severityState, worstFirst } from "../data/states.js";
 import { html } from "../html.js";
 import { href } from "../route.js";
@@ -20,14 +21,16 @@ function item({ state, message, next, more }) {
   return html`<li class="dot ${state.tone}"><span>${prose(message)}${next && html`<small>${prose(next)}</small>`}</span>${more}</li>`;
 }
 
-// Conditions lists those of a thing or of the stack. It leaves out an alarm that only repeats one.
-export function Conditions({ of: { name, state, conditions, alarms = [] } }) {
-  const codes = new Set(conditions.map((c) => c.code).filter(Boolean));
+// An alarm that many codes share has the code as a label.
+const raises = ({ code }, { name, labels }) => session.value.alarms[code] === name && (labels?.code ?? code) === code;
+
+// Conditions lists those of a thing, or the groups of the stack. It leaves out an alarm that only repeats one.
+export function Conditions({ of: { name, state, conditions, groups = conditions, alarms = [] } }) {
   const ofCondition = (c) => ({ ...c, state: severityState(c), more: (!name || c.subject !== name) && subjectLink(c) });
   const ofAlarm = (alarm) => ({ ...alarm, message: alarm.summary, more: html`<a href=${href("alarms")}>${alarm.name}</a>` });
   const rows = worstFirst([
-    ...conditions.filter((c) => !isRoutine(c)).map(ofCondition),
-    ...alarms.filter((alarm) => !codes.has(alarm.labels?.code)).map(ofAlarm),
+    ...groups.filter((c) => !isRoutine(c)).map(ofCondition),
+    ...alarms.filter((alarm) => !groups.some((c) => !isRoutine(c) && raises(c, alarm))).map(ofAlarm),
   ]);
   if (rows.length === 0) return null;
 

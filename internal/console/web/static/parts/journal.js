@@ -19,7 +19,7 @@ function noMatch(entries) {
 }
 
 // Journal follows new lines until the user pauses it or scrolls up. It then keeps its lines still, until the user returns.
-export function Journal({ source, title = "Logs" }) {
+export function Journal({ source, title = "Logs", empty = "Waiting for lines…" }) {
   const { entries, error } = useJournal(source);
   const [filter, setFilter] = useState("");
   const [paused, setPaused] = useState(null); // the entries at that time, and whether a scroll has caused it
@@ -41,15 +41,19 @@ export function Journal({ source, title = "Logs" }) {
     if (!atEnd && !paused) setPaused({ entries, scrolled: true });
     if (atEnd && paused?.scrolled) setPaused(null);
   }
+  function search(text) { // also in the lines that have come during a pause
+    setFilter(text);
+    setPaused(paused && !paused.scrolled ? { entries } : null);
+  }
   const tools = html`
     <small>${count(rows.length, "line")}${paused && ", paused"}</small>
-    <${Filter} label="Filter lines" value=${filter} onChange=${setFilter} />
+    <${Filter} label="Filter lines" value=${filter} onChange=${search} />
     <button onClick=${() => setPaused(paused ? null : { entries })}>${paused ? "Follow" : "Pause"}</button>`;
   return html`
     <${Card} title=${title} tools=${tools}>
       ${error && html`<${Failure} title="Connecting again." error=${error} />`}
       <div class="journal" ref=${box} role="log" aria-live="off" aria-label="Log lines" tabindex="0" onScroll=${scrolled}>
-        ${rows.length > 0 ? rows : html`<p>${all?.length > 0 ? noMatch(all) : "Waiting for lines…"}</p>`}
+        ${rows.length > 0 ? rows : html`<p>${all?.length > 0 ? noMatch(all) : empty}</p>`}
       </div>
     <//>`;
 }

@@ -7,7 +7,7 @@ const nearlyFull = 0.9;
 function meter(label, text, share, size) {
   return html`
     <div class="meter" title=${size && `${text} of ${size}`}>
-      <p><small>${label}</small>${text}</p>
+      <p><small>${label}</small><span>${text}${size && html`<span class="size"> of ${size}</span>`}</span></p>
       <div><i class=${share > nearlyFull ? "full" : ""} style=${{ width: percent(share || 0) }}></i></div>
     </div>`;
 }

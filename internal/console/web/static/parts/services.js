@@ -1,6 +1,17 @@
 // How the pages describe services and their releases.
+import { nodesOfService } from "../data/stack.js";
+import { none } from "../format.js";
 import { html } from "../html.js";
-import { ago, code, several, Until } from "./basics.js";
+import { ago, code, link, several, Until } from "./basics.js";
+
+const firstNodes = 4;
+
+// placement links to the nodes of a service. Its page has all of them.
+export function placement(stack, service) {
+  const nodes = nodesOfService(stack, service);
+  const more = nodes.length > firstNodes ? [html`<small>and ${nodes.length - firstNodes} more</small>`] : [];
+  return several([...nodes.slice(0, firstNodes).map((node) => link("nodes", node)), ...more]);
+}
 
 export function addresses(stack, { urls = [], ports = [], udp = [], closed = [] }) {
   const opens = (url) => url.startsWith("https://") && !url.includes("*");
@@ -18,6 +29,7 @@ export const nextRun = (task) => task.nextRun && html`<${Until} time=${task.next
 
 // readiness counts the instances of a service. For a task, it says when that has worked and when it runs.
 export function readiness(service) {
+  if (!service.trigger && service.stopped) return none;
   if (!service.trigger) return `${service.ready} of ${service.instances}`;
   return html`<p>Last success ${lastSuccess(service)}</p>${service.nextRun && html`<p><small>Next run ${nextRun(service)}</small></p>`}`;
 }
@@ -32,8 +44,11 @@ export function difference(...pair) {
   });
 }
 
-// currentRelease returns nothing while a deployment has not worked yet.
-export const currentRelease = (history) => history.releases?.findLast((release) => difference(history, release).length === 0);
+// currentRelease returns nothing while a deployment or a rollback has not worked yet.
+export function currentRelease(history) {
+  const last = history.releases?.at(-1);
+  return last && difference(history, last).length === 0 ? last : undefined;
+}
 
 export const commitOf = ({ commit }) => commit && html`<code title=${commit.hash}>${commit.hash.slice(0, 8)}${commit.dirty && "-dirty"}</code>`;
 export const rollbackOf = ({ rollbackTo }) => rollbackTo && html`<span class="badge idle">rollback to #${rollbackTo}</span>`;
