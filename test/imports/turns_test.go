@@ -23,7 +23,7 @@ var stops = map[string]*regexp.Regexp{
 	"kinds/maintenance/chaos":    regexp.MustCompile(`\.crash\(`),
 	"kinds/maintenance/patching": regexp.MustCompile(`^l\.send\(`),
 	"clouds/servers":             regexp.MustCompile(`^installNode\(|\.release\(`),
-	"clouds/localcloud":          regexp.MustCompile(`\.(retire|stopNode|removeMachines|ContainerKill|ContainerStop|ContainerRestart)\(`),
+	"clouds/localcloud":          regexp.MustCompile(`\.(retire|stopNode|removeMachines|KillContainer|ContainerKill|ContainerStop|ContainerRestart)\(`),
 }
 
 // way is how a function with such a call gets a turn: the function in calls asks first, and then calls acts.
