@@ -33,7 +33,8 @@ var products = []rule{
 			"kinds/web/balancer", "kinds/services/containers", "kinds/services/routes", "kinds/observability/alarms",
 			"kinds/maintenance/chaos/holdings.go", "kinds/maintenance/disruption/data.go",
 			"ops/controllers.go", "ops/deploy/products.go",
-			"api/codes.go", "api/conditions.go", "api/drops.go", "api/inventory.go", "api/target.go", "api/uncoded.go",
+			"api/codes.go", "api/codealarms.go", "api/conditions.go", "api/groups.go",
+			"api/drops.go", "api/inventory.go", "api/target.go",
 		},
 		exceptions: []string{
 			"api/types.go", "api/heartbeat.go", "api/status.go", "console/console.go", "cli/backupcmd/restore.go",
@@ -98,7 +99,8 @@ var folders = rule{
 	pattern: regexp.MustCompile(`^Folder(s|Names?|Nodes|Report|Status|Copy)$`),
 	homes: []string{
 		"api", "units/folders.go", "kinds", "kinds/services/...", "kinds/capacity/room.go", "kinds/maintenance/chaos",
-		"kinds/maintenance/disruption/data.go", "ops/compose", "ops/servicediff", "ops/volumes", "ops/deploy/products.go",
+		"kinds/maintenance/disruption/data.go", "kinds/observability/alarms/causes.go",
+		"ops/compose", "ops/servicediff", "ops/volumes", "ops/deploy/products.go",
 	},
 	exceptions: []string{"cli/planview/risks.go", "ops/machines/drain.go"},
 }

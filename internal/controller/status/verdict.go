@@ -17,7 +17,8 @@ func WithVerdict(st api.Status, s state.State, now time.Time, others api.Conditi
 	more := slices.Concat(staleProblems(s, now), diskProblems(s), others)
 	if s.Deployment != nil {
 		more = slices.Concat(more, changeNotes(s), volumeProblems(s), taskProblems(s, st.Services, now), snapshotProblems(s))
-		more = slices.Concat(more, databases.Conditions(s), lastCopies(s, st), kinds.Conditions(s.ForKeepers(now)))
+		ofKinds := s.ForKeepers(now)
+		more = slices.Concat(more, databases.Conditions(s), kinds.LastCopies(ofKinds, s.Facts(), st), kinds.Conditions(ofKinds))
 	}
 	st.Add(withOwners(s, more)...)
 	return st

@@ -1,17 +1,16 @@
-package status
+package kinds
 
 import (
 	"strconv"
 
 	"devctl/api"
 	"devctl/internal/base/lists"
-	"devctl/internal/controller/state"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/containers"
 )
 
-// lastCopies names the data that should have replicas, and has only one good copy left.
-func lastCopies(s state.State, st api.Status) (out api.Conditions) {
+// LastCopies names the data that should have replicas, and has only one good copy left.
+func LastCopies(s kind.State, facts api.StackFacts, st api.Status) (out api.Conditions) {
 	add := func(about api.About, name, title string) {
 		c := api.CodeNoReplica.Of(name, "%s has no replica in sync", title)
 		c.About = about
@@ -28,7 +27,7 @@ func lastCopies(s state.State, st api.Status) (out api.Conditions) {
 			add(api.AboutVolume, f.Name, "volume "+f.Name)
 		}
 	}
-	for _, set := range containers.DataSets(s.Facts(), s.Assignments, kind.Units(s.Units)) {
+	for _, set := range containers.DataSets(facts, s.Assignments, s.Units) {
 		if set.Kind == containers.RedisServer && !set.Single && !set.Temporary && len(set.InSync()) == 1 {
 			add(api.AboutRedis, set.Name, set.String())
 		}
