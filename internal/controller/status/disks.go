@@ -117,6 +117,9 @@ func (d fullDisk) parts(s state.State) []diskPart {
 	if !d.measured { // the missing parts would count as other files
 		return nil
 	}
+	if freed := d.Used - (d.Size - d.Free); freed > d.Size/10 { // it would advise what the user has just done
+		return nil
+	}
 
 	search := fmt.Sprintf("find the other files: devctl exec %s -- du -xh --threshold=100M /", d.nodes[0])
 	all := []diskPart{{name: "other files", shrink: search, size: d.Used}}

@@ -33,7 +33,11 @@ func TestAdviceForAFullDisk(t *testing.T) {
 		"backups":            {filledBy(api.DiskBackups, ""), "devctl backup prune;"},
 		"on its reserve":     {api.FullDisk{Free: 250 << 20, Released: 256 << 20}, "is full: 0 KiB of 20.0 GiB free"},
 		"nothing is left":    {api.FullDisk{LastReserve: "/var/last"}, "devctl exec worker-1 -- rm /var/last; then free space"},
-		"a forecast":         {api.FullDisk{Free: 10 * gib, HoursLeft: 30}, "will be full in about 30 h at its present rate"},
+		"metrics":            {filledBy(api.DiskData, "prometheus"), "(metrics 20.0 GiB)"},
+		"old sizes": {
+			api.FullDisk{Free: 2500 << 20, DiskContents: filledBy(api.DiskBackups, "").DiskContents}, "; free space, or",
+		},
+		"a forecast": {api.FullDisk{Free: 10 * gib, HoursLeft: 30}, "will be full in about 30 h at its present rate"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
