@@ -122,7 +122,7 @@ func (c *Cloud) nodeHostConfig() *container.HostConfig {
 // and the data of services should not be there either.
 var dataDirs = []string{"/var/lib/containers", "/var/lib/devctl"}
 
-// loopDevices allows /dev/loop-control and its devices. On a main node that works, etcd's file system needs one.
+// loopDevices allows /dev/loop-control and its devices. The file systems of etcd and of the monitoring need them.
 var loopDevices = []string{"c 10:237 rwm", "b 7:* rwm"}
 
 // createNode creates the container of a machine and adds its Ignition config. It does not start it. disks are the
@@ -152,8 +152,6 @@ func (c *Cloud) createNode(ctx context.Context, g Group, node api.Identity, etcd
 	}
 	if node.Has(api.RoleWorker) {
 		host.Mounts = append(host.Mounts, servicesMount(node.Stack, true), volumesMount(node))
-	}
-	if node.Works {
 		host.DeviceCgroupRules = loopDevices
 	}
 
