@@ -59,7 +59,7 @@ With --watch, a terminal is updated every 2 seconds. Other outputs get a line fo
 	}
 	cmdutil.AddFormat(cmd, &opts.format)
 	cmd.Flags().BoolVarP(&opts.watch, "watch", "w", false, "keep updating until interrupted")
-	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show devctl's own parts; with --watch, also each change of a unit")
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show devctl's own parts, and each of many similar problems; with --watch, also each change of a unit")
 	return cmd
 }
 
