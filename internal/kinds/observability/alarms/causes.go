@@ -67,10 +67,10 @@ func (s subject) is(kind, name string) bool {
 	return s.kind == kind && (s.name == name || kind == kindCluster)
 }
 
-// isOutOfRoom reports whether writes fail on a node, or soon will. A disk that is only nearly full breaks nothing.
+// isOutOfRoom reports whether writes fail on a node. A disk that is only nearly full breaks nothing.
 func (v survey) isOutOfRoom(node string) bool {
 	n, _ := v.state.Node(node)
-	return slices.ContainsFunc(n.FullDisks, api.FullDisk.Critical)
+	return slices.ContainsFunc(n.FullDisks, api.FullDisk.Full)
 }
 
 // touches reports whether a finding is on a node, or its subject has a unit or a volume there.

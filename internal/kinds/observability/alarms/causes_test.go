@@ -106,7 +106,7 @@ func TestOneCauseRaisesOneAlarm(t *testing.T) {
 			want:  [][]string{{disk}, {disk, shop}, {}},
 		},
 		"a disk that has room explains nothing": {
-			steps: []survey{twoServers(fullDisk()[0], replica).withFree(1000)},
+			steps: []survey{twoServers(fullDisk()[0], replica).withFree(300)},
 			want:  [][]string{{disk, `alertname="NoReplica", kind="postgres", name="shop"`}},
 		},
 		"a node with replicas is lost": {
