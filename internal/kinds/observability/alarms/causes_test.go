@@ -180,7 +180,7 @@ func TestRemoteStackWithoutReceiver(t *testing.T) {
 	for platform, rows := range map[api.Platform]int{api.PlatformLocal: 0, api.PlatformServers: 1, "aws": 1} {
 		got := status(kind.View{Deployment: api.Deployment{Endpoint: api.EndpointSpec{Platform: platform}}}).Rows
 		if len(got) != rows || rows > 0 && !strings.Contains(got[0].Text, "add a receiver") {
-			t.Errorf("%s has the rows %q", platform, got)
+			t.Errorf("%s has the rows %+v", platform, got)
 		}
 	}
 }
