@@ -71,7 +71,9 @@ func TestConsole(t *testing.T) {
 	if _, err := fmt.Sscanf(ask(http.MethodPost, "none", `{"code":"`+code+`"}`), `{"token":%q}`, &token); err != nil {
 		t.Fatalf("the browser gets no token: %v", err)
 	}
-	if got := ask(http.MethodGet, token, ""); got != `{"stack":"prod","user":"alice","role":"viewer"}` {
+	got := ask(http.MethodGet, token, "")
+	alarms, found := strings.CutPrefix(got, `{"stack":"prod","user":"alice","role":"viewer","alarms":`)
+	if !found || !strings.Contains(alarms, `"disk-full":"DiskNearlyFull"`) {
 		t.Errorf("the session is %s", got)
 	}
 	at, _ := url.Parse(origin)
