@@ -119,12 +119,12 @@ func ParseLogsRequest(r *http.Request) (LogsRequest, error) {
 
 // Grant gives a user access, instead of what the user had.
 func (c *Client) Grant(ctx context.Context, req AccessRequest) (AccessResponse, error) {
-	return ask[AccessResponse](ctx, c, "grant access to "+req.Name, http.MethodPost, PathAccess, req)
+	return c.ask[AccessResponse](ctx, "grant access to "+req.Name, http.MethodPost, PathAccess, req)
 }
 
 // Access lists who has access.
 func (c *Client) Access(ctx context.Context) ([]Access, error) {
-	return ask[[]Access](ctx, c, "list who has access", http.MethodGet, PathAccess, nil)
+	return c.ask[[]Access](ctx, "list who has access", http.MethodGet, PathAccess, nil)
 }
 
 // Revoke ends the access of a user or a node. With renew, the machine of the node may join again at once.

@@ -125,12 +125,12 @@ func (c AlarmChange) State() string {
 
 // Alarms returns the alarms that fire now.
 func (c *Client) Alarms(ctx context.Context) (Alarms, error) {
-	return ask[Alarms](ctx, c, "get alarms", http.MethodGet, PathAlarms, nil)
+	return c.ask[Alarms](ctx, "get alarms", http.MethodGet, PathAlarms, nil)
 }
 
 // Silence stops the messages and actions of alarms for a while.
 func (c *Client) Silence(ctx context.Context, req SilenceRequest) (Silence, error) {
-	return ask[Silence](ctx, c, "silence "+req.Name, http.MethodPut, PathSilences, req)
+	return c.ask[Silence](ctx, "silence "+req.Name, http.MethodPut, PathSilences, req)
 }
 
 // EndSilence ends a silence early.
@@ -140,7 +140,7 @@ func (c *Client) EndSilence(ctx context.Context, id string) error {
 
 // TestAlarm raises the alarm Test for a minute.
 func (c *Client) TestAlarm(ctx context.Context) (TestAlarmResponse, error) {
-	return ask[TestAlarmResponse](ctx, c, "send a test alarm", http.MethodPost, PathTestAlarm, struct{}{})
+	return c.ask[TestAlarmResponse](ctx, "send a test alarm", http.MethodPost, PathTestAlarm, struct{}{})
 }
 
 // Shrink removes the instances that alarms have added to a service.

@@ -254,7 +254,7 @@ type RestoreRequest struct {
 
 // Backup starts a backup and returns the task. The backup has all writes from before the call. Status shows the progress.
 func (c *Client) Backup(ctx context.Context) (BackupTask, error) {
-	return ask[BackupTask](ctx, c, "take a backup", http.MethodPost, PathBackup, struct{}{})
+	return c.ask[BackupTask](ctx, "take a backup", http.MethodPost, PathBackup, struct{}{})
 }
 
 // Paths that answer POST with a BackupTask.
@@ -266,7 +266,7 @@ const (
 
 // FullBackup is Backup for one that builds on no earlier backup.
 func (c *Client) FullBackup(ctx context.Context) (BackupTask, error) {
-	return ask[BackupTask](ctx, c, "take a full backup", http.MethodPost, PathBackupFull, struct{}{})
+	return c.ask[BackupTask](ctx, "take a full backup", http.MethodPost, PathBackupFull, struct{}{})
 }
 
 // PathBackupImport takes a POST after data was imported.
@@ -279,12 +279,12 @@ func (c *Client) NoteImport(ctx context.Context) error {
 
 // CancelBackup ends the backup that is running, and returns its task. It also ends each Drop, so that writers continue.
 func (c *Client) CancelBackup(ctx context.Context) (BackupTask, error) {
-	return ask[BackupTask](ctx, c, "cancel the backup", http.MethodPost, PathBackupCancel, struct{}{})
+	return c.ask[BackupTask](ctx, "cancel the backup", http.MethodPost, PathBackupCancel, struct{}{})
 }
 
 // VerifyBackup starts to read the latest backup against its checksums, and returns the task.
 func (c *Client) VerifyBackup(ctx context.Context) (BackupTask, error) {
-	return ask[BackupTask](ctx, c, "verify the latest backup", http.MethodPost, PathBackupVerify, struct{}{})
+	return c.ask[BackupTask](ctx, "verify the latest backup", http.MethodPost, PathBackupVerify, struct{}{})
 }
 
 // PathBackupPrune takes a PruneRequest with POST, and answers with the new PrunedBefore.
@@ -297,17 +297,17 @@ type PruneRequest struct {
 
 // PruneBackups lets servers without a bucket delete their older backups. It returns the time before which they go.
 func (c *Client) PruneBackups(ctx context.Context, req PruneRequest) (time.Time, error) {
-	return ask[time.Time](ctx, c, "delete older backups", http.MethodPost, PathBackupPrune, req)
+	return c.ask[time.Time](ctx, "delete older backups", http.MethodPost, PathBackupPrune, req)
 }
 
 // ListBackups returns the latest backups that the controllers have taken, the latest first.
 func (c *Client) ListBackups(ctx context.Context) ([]Backup, error) {
-	return ask[[]Backup](ctx, c, "list the backups", http.MethodGet, PathBackupList, nil)
+	return c.ask[[]Backup](ctx, "list the backups", http.MethodGet, PathBackupList, nil)
 }
 
 // Restore starts to restore the keys of a backup and returns the task. Status shows the progress.
 func (c *Client) Restore(ctx context.Context, req RestoreRequest) (BackupTask, error) {
-	return ask[BackupTask](ctx, c, "restore a backup", http.MethodPost, PathRestore, req)
+	return c.ask[BackupTask](ctx, "restore a backup", http.MethodPost, PathRestore, req)
 }
 
 // Shard returns the data of one shard, counted from 0, as a Redis file. The file ends with a checksum.

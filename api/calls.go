@@ -65,7 +65,7 @@ func RefusedField(err error) string {
 // Workers sets the number of workers in the cloud's group. It returns when the cloud accepts the number, before the
 // workers start.
 func (c *Client) Workers(ctx context.Context, req WorkersRequest) (WorkersResponse, error) {
-	return ask[WorkersResponse](ctx, c, "scale workers", http.MethodPut, PathWorkers, req)
+	return c.ask[WorkersResponse](ctx, "scale workers", http.MethodPut, PathWorkers, req)
 }
 
 // Volume sets which worker has a volume.
@@ -75,7 +75,7 @@ func (c *Client) Volume(ctx context.Context, req VolumeRequest) error {
 
 // Run starts a run of a service that ends by itself.
 func (c *Client) Run(ctx context.Context, req RunRequest) (Run, error) {
-	return ask[Run](ctx, c, "run "+req.Service, http.MethodPost, PathRun, req)
+	return c.ask[Run](ctx, "run "+req.Service, http.MethodPost, PathRun, req)
 }
 
 // Mark sets the state of a service that its watchers get.
@@ -85,24 +85,24 @@ func (c *Client) Mark(ctx context.Context, req MarkRequest) error {
 
 // Assignments returns what the nodes must run now.
 func (c *Client) Assignments(ctx context.Context) (Assigned, error) {
-	out, err := ask[Assigned](ctx, c, "get assignments", http.MethodGet, PathAssignments+"?"+SharedQuery, nil)
+	out, err := c.ask[Assigned](ctx, "get assignments", http.MethodGet, PathAssignments+"?"+SharedQuery, nil)
 	out.Unpack()
 	return out, err
 }
 
 // Status returns the status of the stack.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	return ask[Status](ctx, c, "get status", http.MethodGet, PathStatus, nil)
+	return c.ask[Status](ctx, "get status", http.MethodGet, PathStatus, nil)
 }
 
 // Health returns the health of the controller that last answered, or else of the first one that does.
 func (c *Client) Health(ctx context.Context) (Health, error) {
-	return ask[Health](ctx, c, "get health", http.MethodGet, PathHealth, nil)
+	return c.ask[Health](ctx, "get health", http.MethodGet, PathHealth, nil)
 }
 
 // Join requests a certificate for a new node.
 func (c *Client) Join(ctx context.Context, req JoinRequest) (JoinResponse, error) {
-	return ask[JoinResponse](ctx, c, "join as "+strconv.Quote(req.Name), http.MethodPost, PathJoin, req)
+	return c.ask[JoinResponse](ctx, "join as "+strconv.Quote(req.Name), http.MethodPost, PathJoin, req)
 }
 
 // Snapshot writes a snapshot of etcd to w and returns its revision. The snapshot ends with a hash that proves it is

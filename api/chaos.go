@@ -120,10 +120,10 @@ type Crash struct {
 
 // ChaosPlan asks which faults may start now. It changes nothing.
 func (c *Client) ChaosPlan(ctx context.Context) (ChaosPlan, error) {
-	return ask[ChaosPlan](ctx, c, "plan a fault", http.MethodGet, PathChaos, nil)
+	return c.ask[ChaosPlan](ctx, "plan a fault", http.MethodGet, PathChaos, nil)
 }
 
 // StartFault starts a fault, which ends by itself. Status.Fault shows its progress.
 func (c *Client) StartFault(ctx context.Context, req FaultRequest) (Fault, error) {
-	return ask[Fault](ctx, c, "start the fault", http.MethodPost, PathChaos, req)
+	return c.ask[Fault](ctx, "start the fault", http.MethodPost, PathChaos, req)
 }

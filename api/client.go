@@ -92,7 +92,7 @@ func wrap(action string, err error) error {
 }
 
 // ask is call for a request with an answer. action names it in errors.
-func ask[T any](ctx context.Context, c *Client, action, method, path string, in any) (out T, err error) {
+func (c *Client) ask[T any](ctx context.Context, action, method, path string, in any) (out T, err error) {
 	err = c.call(ctx, method, path, in, &out)
 	return out, wrap(action, err)
 }

@@ -124,17 +124,17 @@ func (c *Client) Drop(ctx context.Context, req DropRequest) (Drop, error) {
 	action := "delete " + req.Title()
 	switch req.Kind {
 	case DropRedis:
-		return ask[Drop](ctx, c, action, http.MethodDelete, PathRedis+"?"+query.Encode(), struct{}{})
+		return c.ask[Drop](ctx, action, http.MethodDelete, PathRedis+"?"+query.Encode(), struct{}{})
 	case DropPostgres:
-		return ask[Drop](ctx, c, action, http.MethodDelete, PathPostgres+"?"+query.Encode(), struct{}{})
+		return c.ask[Drop](ctx, action, http.MethodDelete, PathPostgres+"?"+query.Encode(), struct{}{})
 	case DropVolume:
-		return ask[Drop](ctx, c, action, http.MethodDelete, PathVolume+"?"+query.Encode(), struct{}{})
+		return c.ask[Drop](ctx, action, http.MethodDelete, PathVolume+"?"+query.Encode(), struct{}{})
 	}
 	query.Set("kind", string(req.Kind))
-	return ask[Drop](ctx, c, "close "+req.Title(), http.MethodPost, PathDrops+"?"+query.Encode(), struct{}{})
+	return c.ask[Drop](ctx, "close "+req.Title(), http.MethodPost, PathDrops+"?"+query.Encode(), struct{}{})
 }
 
 // Drops returns the drops that are running, and the latest ones that have ended.
 func (c *Client) Drops(ctx context.Context) ([]Drop, error) {
-	return ask[[]Drop](ctx, c, "list the deletions", http.MethodGet, PathDrops, nil)
+	return c.ask[[]Drop](ctx, "list the deletions", http.MethodGet, PathDrops, nil)
 }

@@ -127,7 +127,7 @@ type EnvironmentFailure struct {
 
 // Environments lists the stack's environments.
 func (c *Client) Environments(ctx context.Context) ([]EnvironmentStatus, error) {
-	return ask[[]EnvironmentStatus](ctx, c, "list environments", http.MethodGet, PathEnvironments, nil)
+	return c.ask[[]EnvironmentStatus](ctx, "list environments", http.MethodGet, PathEnvironments, nil)
 }
 
 // DeployEnvironment creates or changes an environment. It returns before the services run.

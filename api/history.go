@@ -157,15 +157,15 @@ func (v ServiceVersions) Since(before ServiceVersions) []string {
 
 // Control restarts, stops or starts services. Like Deploy, it returns before the nodes have done it.
 func (c *Client) Control(ctx context.Context, req ControlRequest) (DeployResponse, error) {
-	return ask[DeployResponse](ctx, c, string(req.Action)+" services", http.MethodPost, PathControl, req)
+	return c.ask[DeployResponse](ctx, string(req.Action)+" services", http.MethodPost, PathControl, req)
 }
 
 // Releases returns the releases that RollBack can return to.
 func (c *Client) Releases(ctx context.Context) (History, error) {
-	return ask[History](ctx, c, "get the history", http.MethodGet, PathHistory, nil)
+	return c.ask[History](ctx, "get the history", http.MethodGet, PathHistory, nil)
 }
 
 // RollBack deploys the services of a release again.
 func (c *Client) RollBack(ctx context.Context, req RollbackRequest) (DeployResponse, error) {
-	return ask[DeployResponse](ctx, c, "roll back", http.MethodPost, PathRollback, req)
+	return c.ask[DeployResponse](ctx, "roll back", http.MethodPost, PathRollback, req)
 }

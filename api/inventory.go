@@ -24,7 +24,7 @@ type Inventory struct {
 
 // Inventory returns the stack's.
 func (c *Client) Inventory(ctx context.Context) (Inventory, error) {
-	return ask[Inventory](ctx, c, "get the inventory", http.MethodGet, PathInventory, nil)
+	return c.ask[Inventory](ctx, "get the inventory", http.MethodGet, PathInventory, nil)
 }
 
 // ServiceOutline is the part of a Service that viewers may see.

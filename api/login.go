@@ -56,10 +56,10 @@ type LogoutResponse struct {
 
 // LoginLink creates a link for a user. An earlier link of this user no longer works.
 func (c *Client) LoginLink(ctx context.Context, req LinkRequest) (Link, error) {
-	return ask[Link](ctx, c, "create a link for "+req.Name, http.MethodPost, PathLoginLink, req)
+	return c.ask[Link](ctx, "create a link for "+req.Name, http.MethodPost, PathLoginLink, req)
 }
 
 // Logout ends sessions.
 func (c *Client) Logout(ctx context.Context, req LogoutRequest) (LogoutResponse, error) {
-	return ask[LogoutResponse](ctx, c, "sign out", http.MethodPost, PathLogout, req)
+	return c.ask[LogoutResponse](ctx, "sign out", http.MethodPost, PathLogout, req)
 }

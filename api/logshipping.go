@@ -40,5 +40,5 @@ type TestLogResponse struct {
 
 // TestLog sends one line to the receiver of the stack's logs.
 func (c *Client) TestLog(ctx context.Context) (TestLogResponse, error) {
-	return ask[TestLogResponse](ctx, c, "send a test log line", http.MethodPost, PathTestLog, struct{}{})
+	return c.ask[TestLogResponse](ctx, "send a test log line", http.MethodPost, PathTestLog, struct{}{})
 }

@@ -102,12 +102,12 @@ func (m *Maintenance) Resting() string {
 
 // PlanMaintenance returns what a reboot of each server would interrupt.
 func (c *Client) PlanMaintenance(ctx context.Context) (MaintenancePlan, error) {
-	return ask[MaintenancePlan](ctx, c, "plan the reboots", http.MethodGet, PathMaintenance, nil)
+	return c.ask[MaintenancePlan](ctx, "plan the reboots", http.MethodGet, PathMaintenance, nil)
 }
 
 // StartMaintenance starts a maintenance, which the controllers continue by themselves. Status.Maintenance shows its progress.
 func (c *Client) StartMaintenance(ctx context.Context, req MaintenanceRequest) (Maintenance, error) {
-	return ask[Maintenance](ctx, c, "start the reboots", http.MethodPost, PathMaintenance, req)
+	return c.ask[Maintenance](ctx, "start the reboots", http.MethodPost, PathMaintenance, req)
 }
 
 // CancelMaintenance ends the maintenance in progress, or forgets why the last one has failed.

@@ -246,24 +246,24 @@ type SwitchoverRequest struct {
 // CreatePostgres requests a PostgreSQL server. It returns before the server runs.
 func (c *Client) CreatePostgres(ctx context.Context, req PostgresRequest) (PostgresAccess, error) {
 	path := PathPostgres + "?request=" + rand.Text() // a controller recognizes a repeated request
-	return ask[PostgresAccess](ctx, c, "create PostgreSQL server", http.MethodPost, path, req)
+	return c.ask[PostgresAccess](ctx, "create PostgreSQL server", http.MethodPost, path, req)
 }
 
 // UpdatePostgres changes a PostgreSQL server. It returns before the copies have changed.
 func (c *Client) UpdatePostgres(ctx context.Context, req PostgresRequest) (PostgresAccess, error) {
-	return ask[PostgresAccess](ctx, c, "update PostgreSQL server", http.MethodPut, PathPostgres, req)
+	return c.ask[PostgresAccess](ctx, "update PostgreSQL server", http.MethodPut, PathPostgres, req)
 }
 
 // Postgres describes a SERVER or a SERVER/DATABASE. Status lists all servers.
 func (c *Client) Postgres(ctx context.Context, name string) (PostgresAccess, error) {
 	path := PathPostgres + "?name=" + url.QueryEscape(name)
-	return ask[PostgresAccess](ctx, c, "find PostgreSQL server", http.MethodGet, path, nil)
+	return c.ask[PostgresAccess](ctx, "find PostgreSQL server", http.MethodGet, path, nil)
 }
 
 // RotatePostgres replaces the password of a SERVER or a SERVER/DATABASE. It returns before the new one works.
 func (c *Client) RotatePostgres(ctx context.Context, name string) (PostgresAccess, error) {
 	path := PathPostgresPassword + "?name=" + url.QueryEscape(name)
-	return ask[PostgresAccess](ctx, c, "replace the password", http.MethodPost, path, struct{}{})
+	return c.ask[PostgresAccess](ctx, "replace the password", http.MethodPost, path, struct{}{})
 }
 
 // Switchover asks a replica to become the primary. It returns before that has happened.
@@ -274,7 +274,7 @@ func (c *Client) Switchover(ctx context.Context, req SwitchoverRequest) error {
 // PlanPromotion returns the copy that Promote would make the primary. It changes nothing.
 func (c *Client) PlanPromotion(ctx context.Context, name string) (PostgresPromotion, error) {
 	path := PathPostgresPromotion + "?name=" + url.QueryEscape(name)
-	return ask[PostgresPromotion](ctx, c, "find a member to promote", http.MethodGet, path, nil)
+	return c.ask[PostgresPromotion](ctx, "find a member to promote", http.MethodGet, path, nil)
 }
 
 // Promote gives a server without a primary a new one, which may lack commits. It returns before that has happened.

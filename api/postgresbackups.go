@@ -96,7 +96,7 @@ func (c *Client) PostgresRanges(ctx context.Context, server string) (out []Postg
 // UnloggedTables returns the tables of a server whose rows are in no backup, each as DATABASE/SCHEMA.TABLE.
 func (c *Client) UnloggedTables(ctx context.Context, server string) ([]string, error) {
 	path := PathPostgresUnlogged + "?name=" + url.QueryEscape(server)
-	return ask[[]string](ctx, c, "list the unlogged tables", http.MethodGet, path, nil)
+	return c.ask[[]string](ctx, "list the unlogged tables", http.MethodGet, path, nil)
 }
 
 // MarkPostgres lets a server archive its commits now, and returns the time. Status shows when the archive has reached it.

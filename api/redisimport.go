@@ -25,7 +25,7 @@ type RedisUsage struct {
 // RedisUsage asks a Redis server, or the Redis Cluster if server is empty.
 func (c *Client) RedisUsage(ctx context.Context, server string) (RedisUsage, error) {
 	path := redisPath(server, PathRedisUsage, PathClusterUsage)
-	return ask[RedisUsage](ctx, c, "count the keys", http.MethodGet, path, nil)
+	return c.ask[RedisUsage](ctx, "count the keys", http.MethodGet, path, nil)
 }
 
 // ImportRedis writes the keys and functions of a Redis file into a server, or into the Redis Cluster if server is empty.

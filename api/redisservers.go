@@ -213,29 +213,29 @@ type RedisServerStatus struct {
 // CreateRedis requests a Redis server. It returns before the server runs.
 func (c *Client) CreateRedis(ctx context.Context, req RedisServerRequest) (RedisServerStatus, error) {
 	path := PathRedis + "?request=" + url.QueryEscape(cmp.Or(req.ID, rand.Text()))
-	return ask[RedisServerStatus](ctx, c, "create Redis server "+req.Name, http.MethodPost, path, req)
+	return c.ask[RedisServerStatus](ctx, "create Redis server "+req.Name, http.MethodPost, path, req)
 }
 
 // UpdateRedis changes the memory of a Redis server. It returns before the server has restarted.
 func (c *Client) UpdateRedis(ctx context.Context, req RedisServerRequest) (RedisServerStatus, error) {
-	return ask[RedisServerStatus](ctx, c, "update Redis server "+req.Name, http.MethodPut, PathRedis, req)
+	return c.ask[RedisServerStatus](ctx, "update Redis server "+req.Name, http.MethodPut, PathRedis, req)
 }
 
 // RedisServers describes the Redis server with the given name, or all without their passwords if it is empty.
 func (c *Client) RedisServers(ctx context.Context, name string) ([]RedisServerStatus, error) {
 	path := PathRedis + "?name=" + url.QueryEscape(name)
-	return ask[[]RedisServerStatus](ctx, c, "find the Redis servers", http.MethodGet, path, nil)
+	return c.ask[[]RedisServerStatus](ctx, "find the Redis servers", http.MethodGet, path, nil)
 }
 
 // ListRedis describes all Redis servers as a viewer may see them.
 func (c *Client) ListRedis(ctx context.Context) ([]RedisServerStatus, error) {
-	return ask[[]RedisServerStatus](ctx, c, "list the Redis servers", http.MethodGet, PathRedisList, nil)
+	return c.ask[[]RedisServerStatus](ctx, "list the Redis servers", http.MethodGet, PathRedisList, nil)
 }
 
 // ServersNeeding returns the Redis servers that have a copy on the node, and another one that does not run or is not in sync.
 func (c *Client) ServersNeeding(ctx context.Context, node string) ([]RedisServerStatus, error) {
 	path := PathRedis + "?needing=" + url.QueryEscape(node)
-	return ask[[]RedisServerStatus](ctx, c, "find the Redis servers that need "+node, http.MethodGet, path, nil)
+	return c.ask[[]RedisServerStatus](ctx, "find the Redis servers that need "+node, http.MethodGet, path, nil)
 }
 
 // DeleteRedis starts the Drop of a Redis server. The server stays if its data cannot be saved.

@@ -378,13 +378,13 @@ func ServiceHash(key []byte, text string) string {
 
 // Hash returns the ServiceHash of a text with the stack's key, which only the controllers and admins have.
 func (c *Client) Hash(ctx context.Context, text string) (string, error) {
-	out, err := ask[HashResponse](ctx, c, "name a secret", http.MethodPost, PathHash, HashRequest{text})
+	out, err := c.ask[HashResponse](ctx, "name a secret", http.MethodPost, PathHash, HashRequest{text})
 	return out.Hash, err
 }
 
 // Services returns what Assignments does, without Redis.
 func (c *Client) Services(ctx context.Context) (Assigned, error) {
-	out, err := ask[Assigned](ctx, c, "get the stack's services", http.MethodGet, PathServices+"?"+SharedQuery, nil)
+	out, err := c.ask[Assigned](ctx, "get the stack's services", http.MethodGet, PathServices+"?"+SharedQuery, nil)
 	out.Unpack()
 	return out, err
 }
@@ -394,7 +394,7 @@ func (c *Client) DeployServices(ctx context.Context, req ServicesRequest) (Deplo
 	query := url.Values{"project": {req.Project}, "repository": {req.Repository}}
 	req.Head.addTo(query)
 	req.Checkout.addTo(query)
-	return ask[DeployResponse](ctx, c, "deploy", http.MethodPut, PathServices+"?"+query.Encode(), req)
+	return c.ask[DeployResponse](ctx, "deploy", http.MethodPut, PathServices+"?"+query.Encode(), req)
 }
 
 // DrainRequest is the body of PUT /v1/drain.
@@ -411,5 +411,5 @@ type DrainResponse struct {
 
 // Drain lets instances leave a worker. Repeat it to see which are left.
 func (c *Client) Drain(ctx context.Context, req DrainRequest) (DrainResponse, error) {
-	return ask[DrainResponse](ctx, c, "drain "+req.Node, http.MethodPut, PathDrain, req)
+	return c.ask[DrainResponse](ctx, "drain "+req.Node, http.MethodPut, PathDrain, req)
 }

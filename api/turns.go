@@ -26,7 +26,7 @@ type TurnResponse struct {
 // TakeTurn asks whether nodes may go down now. While they have their turn, the controllers start no reboot and no
 // fault, and raise no alarm for them. It ends with their machines, with EndTurn, or after 30 minutes.
 func (c *Client) TakeTurn(ctx context.Context, req TurnRequest) (TurnResponse, error) {
-	return ask[TurnResponse](ctx, c, "ask whether a node may go down", http.MethodPut, PathTurn, req)
+	return c.ask[TurnResponse](ctx, "ask whether a node may go down", http.MethodPut, PathTurn, req)
 }
 
 // EndTurn ends the turn of a node that keeps its machine.

@@ -29,5 +29,5 @@ type Exit struct {
 // Uptimes returns those of a service on each node that answers, by the node's name.
 func (c *Client) Uptimes(ctx context.Context, service string) (map[string]Uptimes, error) {
 	path := PathUptimes + "?service=" + url.QueryEscape(service)
-	return ask[map[string]Uptimes](ctx, c, "get the uptimes of "+service, http.MethodGet, path, nil)
+	return c.ask[map[string]Uptimes](ctx, "get the uptimes of "+service, http.MethodGet, path, nil)
 }

@@ -60,5 +60,5 @@ func (u NodeUsage) Since(before NodeUsage) (Load, bool) {
 
 // Usage returns a reading of each node that answers, by its name.
 func (c *Client) Usage(ctx context.Context) (map[string]NodeUsage, error) {
-	return ask[map[string]NodeUsage](ctx, c, "get the use of the nodes", http.MethodGet, PathUsage, nil)
+	return c.ask[map[string]NodeUsage](ctx, "get the use of the nodes", http.MethodGet, PathUsage, nil)
 }

@@ -65,10 +65,10 @@ func (c *Client) VolumeJob(ctx context.Context, open func() (io.ReadCloser, erro
 // SetBackupKey gives all later backups a key that contains the current one. It returns the task of the full backup that
 // this starts, or an empty one if the stack stores no backups.
 func (c *Client) SetBackupKey(ctx context.Context, key string) (BackupTask, error) {
-	return ask[BackupTask](ctx, c, "replace the key of the backups", http.MethodPut, PathBackupKey, key)
+	return c.ask[BackupTask](ctx, "replace the key of the backups", http.MethodPut, PathBackupKey, key)
 }
 
 // BackupKey returns the key that encrypts new backups.
 func (c *Client) BackupKey(ctx context.Context) (key string, err error) {
-	return ask[string](ctx, c, "get the key of the backups", http.MethodGet, PathBackupKey, nil)
+	return c.ask[string](ctx, "get the key of the backups", http.MethodGet, PathBackupKey, nil)
 }

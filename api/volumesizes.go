@@ -21,5 +21,5 @@ type VolumeSize struct {
 
 // VolumeSizes returns those of each node that answers, by the node's name.
 func (c *Client) VolumeSizes(ctx context.Context) (map[string]VolumeSizes, error) {
-	return ask[map[string]VolumeSizes](ctx, c, "get the sizes of the volumes", http.MethodGet, PathVolumeSizes, nil)
+	return c.ask[map[string]VolumeSizes](ctx, "get the sizes of the volumes", http.MethodGet, PathVolumeSizes, nil)
 }

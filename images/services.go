@@ -102,8 +102,8 @@ type Stored struct {
 // AtDigest returns the name of an image with a digest instead of its tag.
 func AtDigest(name, digest string) string {
 	name, _, _ = strings.Cut(name, "@")
-	if colon := strings.LastIndex(name, ":"); colon > strings.LastIndex(name, "/") {
-		name = name[:colon]
+	if repository, tag, found := strings.CutLast(name, ":"); found && !strings.Contains(tag, "/") {
+		name = repository
 	}
 	return name + "@" + digest
 }

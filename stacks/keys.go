@@ -433,8 +433,8 @@ func machineType(role string, field func(*Spec) any) key {
 
 // parent splits a path into the mapping (empty at the top level) and the name of the key.
 func parent(path string) (mapping, name string) {
-	if i := strings.LastIndexByte(path, '.'); i >= 0 {
-		return path[:i], path[i+1:]
+	if mapping, name, found := strings.CutLast(path, "."); found {
+		return mapping, name
 	}
 	return "", path
 }

@@ -115,10 +115,10 @@ func pulumiRuns(pid int) bool {
 	}
 	// The format is "pid (name) state …", and the name may contain parentheses.
 	before, after, _ := strings.Cut(string(stat), "(")
-	end := strings.LastIndex(after, ")")
-	if before == "" || end < 0 {
+	name, state, found := strings.CutLast(after, ")")
+	if before == "" || !found {
 		return true
 	}
-	name, state := after[:end], strings.TrimSpace(after[end+1:])
+	state = strings.TrimSpace(state)
 	return name == "pulumi" && !strings.HasPrefix(state, "Z") && !strings.HasPrefix(state, "X")
 }

@@ -75,7 +75,7 @@ func TestRefreshWithoutADifference(t *testing.T) {
 		}
 		var e events.EngineEvent
 		e.ResOutputsEvent = &apitype.ResOutputsEvent{Metadata: m}
-		got, found := newTranslator("refresh", time.Now).translate(e)
+		got, found := newTranslator("refresh").translate(e)
 		if !found || got.Op != op || (len(got.Diff) > 0) != (op == OpUpdate) {
 			t.Errorf("%v became %s with %v, want %s", outputs, got.Op, got.Diff, op)
 		}

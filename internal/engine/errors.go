@@ -84,8 +84,8 @@ func plain(err error) error {
 	if !found {
 		return err
 	}
-	if i := strings.LastIndex(stderr, "error: "); i >= 0 {
-		stderr = stderr[i+len("error: "):]
+	if _, last, found := strings.CutLast(stderr, "error: "); found {
+		stderr = last
 	}
 	if stderr = strings.TrimSpace(stderr); stderr == "" {
 		first, _, _ := strings.Cut(text, "\n")

@@ -141,7 +141,7 @@ func (s *Stack) run(ctx context.Context, op string, each func(Event), call runFu
 		defer func() { err = errors.Join(err, s.protectState()) }()
 	}
 
-	t := newTranslator(op, time.Now)
+	t := newTranslator(op)
 	stream, ended, drained := make(chan events.EngineEvent), make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(drained)

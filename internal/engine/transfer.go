@@ -126,8 +126,7 @@ func (s *Stack) IsNewer(ctx context.Context, data []byte) (bool, error) {
 // it also accepts the state of another stack.
 func (s *Stack) Import(ctx context.Context, data []byte, force bool) (err error) {
 	_, err = s.CheckState(data)
-	var foreign *ForeignStateError
-	if err != nil && !(force && errors.As(err, &foreign)) {
+	if _, foreign := errors.AsType[*ForeignStateError](err); err != nil && !(force && foreign) {
 		return fmt.Errorf("import stack %q: %w", s.options.Stack, err)
 	}
 	state, _ := decodeState(data) // CheckState has decoded it

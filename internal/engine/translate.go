@@ -22,7 +22,6 @@ const unknownPlaceholder = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 // translator converts the engine's events of one run into Events.
 type translator struct {
 	op       string
-	now      func() time.Time
 	begun    time.Time
 	started  map[string]time.Time // by operation and URN
 	reasons  map[string]string    // by URN: errors that the engine reported before the failed operation
@@ -30,8 +29,8 @@ type translator struct {
 	failures []Failure
 }
 
-func newTranslator(op string, now func() time.Time) *translator {
-	return &translator{op: op, now: now, begun: now(), started: map[string]time.Time{}, reasons: map[string]string{}, changes: map[Op]int{}}
+func newTranslator(op string) *translator {
+	return &translator{op: op, begun: time.Now(), started: map[string]time.Time{}, reasons: map[string]string{}, changes: map[Op]int{}}
 }
 
 // translate converts an event. It returns false for events without useful information.
@@ -59,7 +58,7 @@ func (t *translator) translate(e events.EngineEvent) (Event, bool) {
 }
 
 // event returns an event with the current time, because the engine's timestamps only have seconds.
-func (t *translator) event(k Kind) Event { return Event{Time: t.now(), Kind: k} }
+func (t *translator) event(k Kind) Event { return Event{Time: time.Now(), Kind: k} }
 
 // resource returns an event for a resource. It returns false for the engine's internal resources.
 func (t *translator) resource(k Kind, m apitype.StepEventMetadata) (Event, bool) {

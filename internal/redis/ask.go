@@ -22,9 +22,8 @@ func Ask(ctx context.Context, entry string, creds Credentials, encryption *tls.C
 	for {
 		reply, err := askMember(ctx, address, creds, encryption, commands)
 
-		var refused ReplyError
-		var unreachable *net.OpError
-		errors.As(err, &refused)
+		refused, _ := errors.AsType[ReplyError](err)
+		failed, ofNetwork := errors.AsType[*net.OpError](err)
 		kind, rest, _ := strings.Cut(string(refused), " ")
 		_, other, _ := strings.Cut(rest, " ")
 		switch {
@@ -35,7 +34,7 @@ func Ask(ctx context.Context, entry string, creds Credentials, encryption *tls.C
 			address = other
 			commands = []Command{{"ASKING"}, words}
 		case kind == "CLUSTERDOWN", kind == "TRYAGAIN", kind == "LOADING",
-			address != entry && errors.As(err, &unreachable) && unreachable.Op == "dial": // nothing was sent
+			address != entry && ofNetwork && failed.Op == "dial": // nothing was sent
 			address = entry
 			commands = []Command{words}
 		default:

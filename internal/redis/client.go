@@ -115,7 +115,7 @@ func (c *Client) Do(ctx context.Context, commands ...Command) ([]string, error) 
 		}
 	}
 	replies, err := c.exchange(ctx, commands...)
-	if reply := ReplyError(""); err != nil && !errors.As(err, &reply) {
+	if _, answered := errors.AsType[ReplyError](err); err != nil && !answered {
 		c.Close()
 	}
 	return replies, err
@@ -136,7 +136,7 @@ func (c *Client) exchange(ctx context.Context, commands ...Command) ([]string, e
 	var refused error
 	for i := range commands {
 		reply, err := readReply(c.reader)
-		if refusal := ReplyError(""); errors.As(err, &refusal) {
+		if refusal, ok := errors.AsType[ReplyError](err); ok {
 			if refused == nil {
 				refused = refusal
 			}

@@ -240,11 +240,10 @@ func (r *Restorer) restore(ctx context.Context, client *Client, batch []rdb.Entr
 	var temporary error
 	for k, i := range part {
 		_, err := readReply(client.reader)
-		var answer ReplyError
-		switch {
+		switch answer, answered := errors.AsType[ReplyError](err); {
 		case err == nil:
 			done[k] = true
-		case !errors.As(err, &answer):
+		case !answered:
 			return fail(err)
 		case strings.HasPrefix(string(answer), "BUSYKEY"),
 			batch[i].Key == nil && strings.HasSuffix(string(answer), "already exists"):

@@ -46,8 +46,8 @@ const privateAccount = "(private)"
 
 // domainOf returns the domain of an address, or "" for other texts.
 func domainOf(email string) string {
-	if at := strings.LastIndex(email, "@"); at > 0 {
-		return email[at+1:]
+	if user, domain, _ := strings.CutLast(email, "@"); user != "" {
+		return domain
 	}
 	return ""
 }

@@ -3,34 +3,42 @@ package httpbody
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
-	"strings"
 	"time"
 
 	"devctl/api"
 )
 
+// strict decodes like encoding/json, which clients encode with. Only the errors of v2 say which field is unknown.
+var strict = jsonv2.JoinOptions(
+	json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false), jsonv2.RejectUnknownMembers(true))
+
 // ReadJSON decodes a request's body into v. It rejects what this version does not know, so that nothing is lost
 // silently.
 func ReadJSON(r *http.Request, v any) error {
-	d := json.NewDecoder(r.Body)
-	d.DisallowUnknownFields()
-	err := d.Decode(v)
+	d := jsontext.NewDecoder(r.Body, strict)
+	err := jsonv2.UnmarshalDecode(d, v, strict)
 	if err == nil {
-		if _, err = d.Token(); errors.Is(err, io.EOF) {
+		if _, err = d.ReadToken(); errors.Is(err, io.EOF) {
 			return nil
 		}
 		err = errors.New("unexpected data after the JSON value")
 	}
+
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return &api.Error{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("the request has more than %d bytes", tooLarge.Limit)}
 	}
-	if field, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown { // the decoder has no type for it
-		return UnknownField(strings.Trim(field, `"`))
+	if wrong, ok := errors.AsType[*jsonv2.SemanticError](err); ok && errors.Is(err, jsonv2.ErrUnknownName) {
+		return UnknownField(wrong.JSONPointer.LastToken())
+	}
+	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		err = broken.Err
 	}
 	return &api.Error{Status: http.StatusBadRequest, Message: "cannot read the request: " + err.Error()}
 }

@@ -98,7 +98,7 @@ func runScale(cmd *cobra.Command, sess *session.Session, role, asked string, tim
 	show := sess.Display()
 	defer show.Close()
 	err = machines.Scale(ctx, sess.Stack(c), cloud, count, cmp.Or(timeout, scaleTimeout))
-	if next := (*ops.NextError)(nil); errors.Is(err, context.Canceled) && errors.As(err, &next) {
+	if next, ok := errors.AsType[*ops.NextError](err); ok && errors.Is(err, context.Canceled) {
 		next.Err = &cmdutil.CancelledError{What: cmp.Or(cloud.Title, "the stack") + " continues"}
 	}
 	return err

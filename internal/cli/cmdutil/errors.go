@@ -43,11 +43,10 @@ type ExitError struct{ Code int }
 func (e *ExitError) Error() string { return fmt.Sprintf("exit code %d", e.Code) }
 
 func ExitCode(err error) int {
-	var exit *ExitError
-	switch {
+	switch exit, isExit := errors.AsType[*ExitError](err); {
 	case err == nil:
 		return exitDone
-	case errors.As(err, &exit):
+	case isExit:
 		return exit.Code
 	case errors.As(err, new(*CancelledError)), errors.Is(err, context.Canceled):
 		return ExitCancelled

@@ -138,7 +138,7 @@ func (c *configWatch) Status(ctx context.Context) (api.Status, error) {
 // AskStatus asks the controllers once.
 func AskStatus(ctx context.Context, s *Session, c Cluster) (api.Status, error) {
 	st, err := s.Stack(c).Status(ctx)
-	if next := (*ops.NextError)(nil); s.Global.Access != "" && errors.As(err, &next) {
+	if next, ok := errors.AsType[*ops.NextError](err); ok && s.Global.Access != "" {
 		return st, next.Err // the next commands need more than the access of a user
 	}
 	return st, err

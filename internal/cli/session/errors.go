@@ -26,12 +26,6 @@ func (e *explainedError) Unwrap() error { return e.cause }
 func (s *Session) Explain(err error) {
 	w := s.Streams.Err
 	style := s.ErrStyle()
-	var (
-		usage *cmdutil.UsageError
-		next  *ops.NextError
-		spec  *stacks.SpecError
-	)
-
 	if errors.As(err, new(*ops.InputError)) {
 		err = &cmdutil.UsageError{Command: s.Running, Err: err}
 	}
@@ -42,10 +36,10 @@ func (s *Session) Explain(err error) {
 		}
 	}
 
-	switch {
+	switch spec, inSpec := errors.AsType[*stacks.SpecError](err); {
 	case err == nil, errors.As(err, new(*cmdutil.ExitError)):
 		return
-	case errors.As(err, &spec):
+	case inSpec:
 		s.explainSpec(spec)
 		return
 	case errors.Is(err, context.Canceled):
@@ -59,9 +53,9 @@ func (s *Session) Explain(err error) {
 	if unsupported, ok := errors.AsType[*dockerfile.UnsupportedError](err); ok {
 		err = &ops.NextError{Err: err, Next: unsupported.Fix} // it says more than the step of the command
 	}
-	if errors.As(err, &next) {
+	if next, ok := errors.AsType[*ops.NextError](err); ok {
 		fmt.Fprintln(w, style.Bold("next: ")+next.Text(s.Command))
-	} else if errors.As(err, &usage) {
+	} else if usage, ok := errors.AsType[*cmdutil.UsageError](err); ok {
 		fmt.Fprintln(w, style.Bold("next: ")+s.Program+strings.TrimPrefix(usage.Command, "devctl")+" --help")
 	}
 }

@@ -96,8 +96,8 @@ func (s *Session) Files() (*stacks.Project, *stacks.Spec, error) {
 	}
 	spec, err := project.Load(s.Global.Stack)
 	s.Unlock(spec)
-	var missing *stacks.NotFoundError
-	if errors.As(err, &missing) && s.Global.Selected != DefaultStack && s.Global.Stack == s.Global.Selected {
+	_, missing := errors.AsType[*stacks.NotFoundError](err)
+	if missing && s.Global.Selected != DefaultStack && s.Global.Stack == s.Global.Selected {
 		err = ops.WithNext(err, "the stack was selected with `devctl stack select`; `devctl stack select NAME` selects another one")
 	}
 	return project, spec, err

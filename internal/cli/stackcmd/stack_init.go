@@ -149,11 +149,10 @@ func writeNewestCoreOS(ctx context.Context, sess *session.Session, stack string)
 
 // notCreated explains why the spec of a new stack was not written.
 func notCreated(cmd *cobra.Command, name string, err error) error {
-	var file *fs.PathError
-	switch {
-	case errors.As(err, &file) && errors.Is(err, fs.ErrExist):
+	switch file, ofFile := errors.AsType[*fs.PathError](err); {
+	case ofFile && errors.Is(err, fs.ErrExist):
 		return ops.WithNext(fmt.Errorf("%s already exists, nothing was written", file.Path), "choose another name, or edit that file")
-	case errors.As(err, &file):
+	case ofFile:
 		return fmt.Errorf("write the spec of stack %q: %w", name, err)
 	default:
 		return &cmdutil.UsageError{Command: cmd.CommandPath(), Err: err}

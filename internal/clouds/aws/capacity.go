@@ -26,7 +26,7 @@ func (c Client) AvailabilityZones(ctx context.Context) (names []string, _ error)
 	type zone struct {
 		Name string `xml:"zoneName"`
 	}
-	all, err := describe[zone](ctx, c, "DescribeAvailabilityZones", "availabilityZoneInfo", filter("zone-type", "availability-zone"))
+	all, err := c.describe[zone](ctx, "DescribeAvailabilityZones", "availabilityZoneInfo", filter("zone-type", "availability-zone"))
 	if err == nil && len(all) == 0 {
 		err = errors.New("call ec2:DescribeAvailabilityZones: the answer has no zones")
 	}
@@ -45,7 +45,7 @@ func (c Client) Offerings(ctx context.Context, names []string) (map[string][]str
 	}
 	form := filter("instance-type", names...)
 	form.Set("LocationType", "availability-zone")
-	all, err := describe[offering](ctx, c, "DescribeInstanceTypeOfferings", "instanceTypeOfferingSet", form)
+	all, err := c.describe[offering](ctx, "DescribeInstanceTypeOfferings", "instanceTypeOfferingSet", form)
 
 	zones := map[string][]string{}
 	for _, o := range all {
@@ -68,7 +68,7 @@ func (c Client) OnDemandInstances(ctx context.Context) (all []RunningInstance, _
 	}
 	form := filter("instance-state-name", "pending", "running")
 	form.Set("MaxResults", "200")
-	launches, err := describe[launch](ctx, c, "DescribeInstances", "reservationSet", form)
+	launches, err := c.describe[launch](ctx, "DescribeInstances", "reservationSet", form)
 	for _, l := range launches {
 		all = append(all, l.Instances...)
 	}
@@ -81,7 +81,7 @@ func (c Client) Processors(ctx context.Context, names []string) (map[string]int,
 		Name  string `xml:"instanceType"`
 		VCPUs int    `xml:"vCpuInfo>defaultVCpus"`
 	}
-	all, err := describe[machineType](ctx, c, "DescribeInstanceTypes", "instanceTypeSet", filter("instance-type", names...))
+	all, err := c.describe[machineType](ctx, "DescribeInstanceTypes", "instanceTypeSet", filter("instance-type", names...))
 	processors := map[string]int{}
 	for _, t := range all {
 		processors[t.Name] = t.VCPUs

@@ -63,7 +63,7 @@ type Resource struct {
 
 // Resources returns the resources of EC2 with a tag whose value begins with prefix.
 func (c Client) Resources(ctx context.Context, key, prefix string) ([]Resource, error) {
-	return describe[Resource](ctx, c, "DescribeTags", "tagSet", url.Values{
+	return c.describe[Resource](ctx, "DescribeTags", "tagSet", url.Values{
 		"Filter.1.Name": {"key"}, "Filter.1.Value.1": {key}, "Filter.2.Name": {"value"}, "Filter.2.Value.1": {prefix + "*"},
 	})
 }
@@ -75,7 +75,7 @@ const maxFilterValues = 200
 func (c Client) Tags(ctx context.Context, ids []string) (map[string]map[string]string, error) {
 	all := map[string]map[string]string{}
 	for some := range slices.Chunk(ids, maxFilterValues) {
-		found, err := describe[Resource](ctx, c, "DescribeTags", "tagSet", filter("resource-id", some...))
+		found, err := c.describe[Resource](ctx, "DescribeTags", "tagSet", filter("resource-id", some...))
 		if err != nil {
 			return nil, err
 		}
@@ -90,7 +90,7 @@ func (c Client) Tags(ctx context.Context, ids []string) (map[string]map[string]s
 }
 
 // describe calls an action of EC2, and returns the items of a list from all pages of the answer.
-func describe[T any](ctx context.Context, c Client, action, list string, form url.Values) ([]T, error) {
+func (c Client) describe[T any](ctx context.Context, action, list string, form url.Values) ([]T, error) {
 	form.Set("Action", action)
 	var all []T
 	for {

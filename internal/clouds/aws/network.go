@@ -21,7 +21,7 @@ type Rule struct {
 
 // Rules returns the rules of a security group.
 func (c Client) Rules(ctx context.Context, group string) ([]Rule, error) {
-	return describe[Rule](ctx, c, "DescribeSecurityGroupRules", "securityGroupRuleSet", url.Values{"Filter.1.Name": {"group-id"}, "Filter.1.Value.1": {group}})
+	return c.describe[Rule](ctx, "DescribeSecurityGroupRules", "securityGroupRuleSet", url.Values{"Filter.1.Name": {"group-id"}, "Filter.1.Value.1": {group}})
 }
 
 // RouteTable has the destinations of a table's routes, and the IDs of the subnets that use it.
@@ -32,7 +32,7 @@ type RouteTable struct {
 
 // RouteTable returns a route table. It is empty if the table does not exist.
 func (c Client) RouteTable(ctx context.Context, id string) (RouteTable, error) {
-	found, err := describe[RouteTable](ctx, c, "DescribeRouteTables", "routeTableSet", url.Values{"Filter.1.Name": {"route-table-id"}, "Filter.1.Value.1": {id}})
+	found, err := c.describe[RouteTable](ctx, "DescribeRouteTables", "routeTableSet", url.Values{"Filter.1.Name": {"route-table-id"}, "Filter.1.Value.1": {id}})
 	if len(found) == 0 {
 		return RouteTable{}, err
 	}
@@ -47,7 +47,7 @@ type Reservation struct {
 
 // Reservations returns the reserved IPv4 ranges of a subnet.
 func (c Client) Reservations(ctx context.Context, subnet string) ([]Reservation, error) {
-	return describe[Reservation](ctx, c, "GetSubnetCidrReservations", "subnetIpv4CidrReservationSet", url.Values{"SubnetId": {subnet}})
+	return c.describe[Reservation](ctx, "GetSubnetCidrReservations", "subnetIpv4CidrReservationSet", url.Values{"SubnetId": {subnet}})
 }
 
 // Tag is a tag in EC2.
@@ -65,6 +65,6 @@ type Address struct {
 
 // Addresses returns the region's Elastic IPs that count against the account's quota.
 func (c Client) Addresses(ctx context.Context) ([]Address, error) {
-	all, err := describe[Address](ctx, c, "DescribeAddresses", "addressesSet", url.Values{})
+	all, err := c.describe[Address](ctx, "DescribeAddresses", "addressesSet", url.Values{})
 	return slices.DeleteFunc(all, func(a Address) bool { return a.Pool != "amazon" || a.Service != "" }), err
 }

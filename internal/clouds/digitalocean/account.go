@@ -26,21 +26,21 @@ func (c Client) Limits(ctx context.Context) (droplets, addresses int, _ error) {
 
 // AllDroplets returns the droplets of the account.
 func (c Client) AllDroplets(ctx context.Context) ([]godo.Droplet, error) {
-	return list(c, "droplets", func(api *godo.Client, page *godo.ListOptions) ([]godo.Droplet, *godo.Response, error) {
+	return c.list("droplets", func(api *godo.Client, page *godo.ListOptions) ([]godo.Droplet, *godo.Response, error) {
 		return api.Droplets.List(ctx, page)
 	})
 }
 
 // Sizes returns the sizes of droplets, with their prices.
 func (c Client) Sizes(ctx context.Context) ([]godo.Size, error) {
-	return list(c, "sizes (sizes:read)", func(api *godo.Client, page *godo.ListOptions) ([]godo.Size, *godo.Response, error) {
+	return c.list("sizes (sizes:read)", func(api *godo.Client, page *godo.ListOptions) ([]godo.Size, *godo.Response, error) {
 		return api.Sizes.List(ctx, page)
 	})
 }
 
 // SSHKeys returns the public keys of the account.
 func (c Client) SSHKeys(ctx context.Context) ([]godo.Key, error) {
-	return list(c, "SSH keys (ssh_key:read)", func(api *godo.Client, page *godo.ListOptions) ([]godo.Key, *godo.Response, error) {
+	return c.list("SSH keys (ssh_key:read)", func(api *godo.Client, page *godo.ListOptions) ([]godo.Key, *godo.Response, error) {
 		return api.Keys.List(ctx, page)
 	})
 }

@@ -97,7 +97,7 @@ func (c Client) Nodes(ctx context.Context, templates facts.DropletTemplates) (no
 
 // Members returns the IDs of a pool's droplets.
 func (c Client) Members(ctx context.Context, pool string) (ids []int64, err error) {
-	found, err := list(c, "droplets of the pool", func(api *godo.Client, page *godo.ListOptions) ([]*godo.DropletAutoscaleResource, *godo.Response, error) {
+	found, err := c.list("droplets of the pool", func(api *godo.Client, page *godo.ListOptions) ([]*godo.DropletAutoscaleResource, *godo.Response, error) {
 		return api.DropletAutoscale.ListMembers(ctx, pool, page)
 	})
 	for _, r := range found {

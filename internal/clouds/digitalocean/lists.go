@@ -12,7 +12,7 @@ import (
 )
 
 // list returns the resources from all pages. It also continues after a full page without a link.
-func list[T any](c Client, what string, get func(*godo.Client, *godo.ListOptions) ([]T, *godo.Response, error)) ([]T, error) {
+func (c Client) list[T any](what string, get func(*godo.Client, *godo.ListOptions) ([]T, *godo.Response, error)) ([]T, error) {
 	var all []T
 	err := c.call(func(api *godo.Client) error {
 		for page := (godo.ListOptions{PerPage: maxListed}); ; page.Page = max(page.Page, 1) + 1 {
@@ -50,7 +50,7 @@ type Pool struct {
 
 // Droplets returns all droplets with a tag.
 func (c Client) Droplets(ctx context.Context, tag string) (all []Droplet, err error) {
-	found, err := list(c, "droplets", func(api *godo.Client, page *godo.ListOptions) ([]godo.Droplet, *godo.Response, error) {
+	found, err := c.list("droplets", func(api *godo.Client, page *godo.ListOptions) ([]godo.Droplet, *godo.Response, error) {
 		return api.Droplets.ListByTag(ctx, tag, page)
 	})
 	for _, r := range found {
@@ -63,7 +63,7 @@ func (c Client) Droplets(ctx context.Context, tag string) (all []Droplet, err er
 
 // Pools returns the pools of the account.
 func (c Client) Pools(ctx context.Context) (all []Pool, err error) {
-	found, err := list(c, "droplet pools", func(api *godo.Client, page *godo.ListOptions) ([]*godo.DropletAutoscalePool, *godo.Response, error) {
+	found, err := c.list("droplet pools", func(api *godo.Client, page *godo.ListOptions) ([]*godo.DropletAutoscalePool, *godo.Response, error) {
 		return api.DropletAutoscale.List(ctx, page)
 	})
 	for _, r := range found {
@@ -87,7 +87,7 @@ type Resource struct {
 
 // VPCs returns the VPCs of the account.
 func (c Client) VPCs(ctx context.Context) (all []Resource, err error) {
-	found, err := list(c, "VPCs", func(api *godo.Client, page *godo.ListOptions) ([]*godo.VPC, *godo.Response, error) {
+	found, err := c.list("VPCs", func(api *godo.Client, page *godo.ListOptions) ([]*godo.VPC, *godo.Response, error) {
 		return api.VPCs.List(ctx, page)
 	})
 	for _, r := range found {
@@ -98,7 +98,7 @@ func (c Client) VPCs(ctx context.Context) (all []Resource, err error) {
 
 // Projects returns the projects of the account.
 func (c Client) Projects(ctx context.Context) (all []Resource, err error) {
-	found, err := list(c, "projects", func(api *godo.Client, page *godo.ListOptions) ([]godo.Project, *godo.Response, error) {
+	found, err := c.list("projects", func(api *godo.Client, page *godo.ListOptions) ([]godo.Project, *godo.Response, error) {
 		return api.Projects.List(ctx, page)
 	})
 	for _, r := range found {
@@ -113,7 +113,7 @@ func (c Client) Projects(ctx context.Context) (all []Resource, err error) {
 
 // Images returns the account's own images.
 func (c Client) Images(ctx context.Context) (all []Resource, err error) {
-	found, err := list(c, "images", func(api *godo.Client, page *godo.ListOptions) ([]godo.Image, *godo.Response, error) {
+	found, err := c.list("images", func(api *godo.Client, page *godo.ListOptions) ([]godo.Image, *godo.Response, error) {
 		return api.Images.ListUser(ctx, page)
 	})
 	for _, r := range found {
@@ -124,7 +124,7 @@ func (c Client) Images(ctx context.Context) (all []Resource, err error) {
 
 // Volumes returns the disks of the account.
 func (c Client) Volumes(ctx context.Context) (all []Resource, err error) {
-	found, err := list(c, "volumes", func(api *godo.Client, page *godo.ListOptions) ([]godo.Volume, *godo.Response, error) {
+	found, err := c.list("volumes", func(api *godo.Client, page *godo.ListOptions) ([]godo.Volume, *godo.Response, error) {
 		return api.Storage.ListVolumes(ctx, &godo.ListVolumeParams{ListOptions: page})
 	})
 	for _, r := range found {
@@ -135,28 +135,28 @@ func (c Client) Volumes(ctx context.Context) (all []Resource, err error) {
 
 // Keys returns the account's keys for Spaces.
 func (c Client) Keys(ctx context.Context) ([]*godo.SpacesKey, error) {
-	return list(c, "keys", func(api *godo.Client, page *godo.ListOptions) ([]*godo.SpacesKey, *godo.Response, error) {
+	return c.list("keys", func(api *godo.Client, page *godo.ListOptions) ([]*godo.SpacesKey, *godo.Response, error) {
 		return api.SpacesKeys.List(ctx, page)
 	})
 }
 
 // Firewalls returns the firewalls of the account.
 func (c Client) Firewalls(ctx context.Context) ([]godo.Firewall, error) {
-	return list(c, "firewalls", func(api *godo.Client, page *godo.ListOptions) ([]godo.Firewall, *godo.Response, error) {
+	return c.list("firewalls", func(api *godo.Client, page *godo.ListOptions) ([]godo.Firewall, *godo.Response, error) {
 		return api.Firewalls.List(ctx, page)
 	})
 }
 
 // ReservedIPs returns the reserved addresses of the account.
 func (c Client) ReservedIPs(ctx context.Context) ([]godo.ReservedIP, error) {
-	return list(c, "reserved IPs", func(api *godo.Client, page *godo.ListOptions) ([]godo.ReservedIP, *godo.Response, error) {
+	return c.list("reserved IPs", func(api *godo.Client, page *godo.ListOptions) ([]godo.ReservedIP, *godo.Response, error) {
 		return api.ReservedIPs.List(ctx, page)
 	})
 }
 
 // AllRecords returns the records of a zone. Their names are relative to it.
 func (c Client) AllRecords(ctx context.Context, zone string) (all []godo.DomainRecord, exists bool, err error) {
-	all, err = list(c, "DNS records of "+zone, func(api *godo.Client, page *godo.ListOptions) ([]godo.DomainRecord, *godo.Response, error) {
+	all, err = c.list("DNS records of "+zone, func(api *godo.Client, page *godo.ListOptions) ([]godo.DomainRecord, *godo.Response, error) {
 		return api.Domains.Records(ctx, zone, page)
 	})
 	if errors.Is(err, statusError(http.StatusNotFound)) {
@@ -167,7 +167,7 @@ func (c Client) AllRecords(ctx context.Context, zone string) (all []godo.DomainR
 
 // Records returns the A records of a full name. There are none if the account does not have the zone.
 func (c Client) Records(ctx context.Context, zone, name string) ([]godo.DomainRecord, error) {
-	found, err := list(c, "DNS records", func(api *godo.Client, page *godo.ListOptions) ([]godo.DomainRecord, *godo.Response, error) {
+	found, err := c.list("DNS records", func(api *godo.Client, page *godo.ListOptions) ([]godo.DomainRecord, *godo.Response, error) {
 		return api.Domains.RecordsByTypeAndName(ctx, zone, "A", name, page)
 	})
 	if errors.Is(err, statusError(http.StatusNotFound)) {

@@ -32,7 +32,7 @@ func SessionOf(ctx context.Context) *Session {
 }
 
 // Once returns the session's sign-in of type T. It calls open if there is none yet.
-func Once[T any](s *Session, open func() (T, error)) (T, error) {
+func (s *Session) Once[T any](open func() (T, error)) (T, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, kept := range s.signIns {

@@ -207,7 +207,8 @@ func (c *Cloud) serviceImages(ctx context.Context, set *images.Set) ([]string, e
 	}
 	var patterns, refs []string
 	for _, s := range set.Services {
-		patterns = append(patterns, s.Ref[:strings.LastIndex(s.Ref, ":")]+":*")
+		repository, _, _ := strings.CutLast(s.Ref, ":")
+		patterns = append(patterns, repository+":*")
 	}
 	found, err := c.ListImages(ctx, patterns...)
 	for _, img := range found {
@@ -266,8 +267,8 @@ func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 	if err != nil {
 		return err
 	}
-	used, known, err := c.removeStores(ctx, storePrefix(set), append(leased, set.Store)...)
-	if err != nil || !known {
+	used, err := c.removeStores(ctx, storePrefix(set), append(leased, set.Store)...)
+	if err != nil {
 		return err
 	}
 	for _, img := range slices.Concat([]images.Image{set.Base, set.Node}, docker.OwnBases(set.Services), set.Services) {
@@ -280,12 +281,11 @@ func (c *Cloud) pruneCache(ctx context.Context, set *images.Set) error {
 }
 
 // removeStores removes the unused artifacts volumes with the given prefix, except keep. It returns the images of those that
-// are left, and whether these are all known. The volumes of the first release do not name theirs, and its stacks need them to upgrade.
-func (c *Cloud) removeStores(ctx context.Context, prefix string, keep ...string) (used []string, known bool, err error) {
-	known = true
+// are left.
+func (c *Cloud) removeStores(ctx context.Context, prefix string, keep ...string) (used []string, err error) {
 	found, err := c.stores(ctx)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
 
 	err = c.Call(ctx, "remove unused artifacts volumes", func(ctx context.Context) error {
@@ -299,14 +299,11 @@ func (c *Cloud) removeStores(ctx context.Context, prefix string, keep ...string)
 					return err
 				}
 			}
-			refs, labelled := v.Labels[labelImages]
-			if used = append(used, strings.Fields(refs)...); !labelled && strings.HasPrefix(v.Name, prefix) {
-				known = false
-			}
+			used = append(used, strings.Fields(v.Labels[labelImages])...)
 		}
 		return nil
 	})
-	return used, known, err
+	return used, err
 }
 
 // PurgeCache removes the unused images and artifacts volumes of all stacks.
@@ -328,11 +325,11 @@ func PurgeCache(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	used, known, err := c.removeStores(ctx, "devctl-artifacts-")
+	used, err := c.removeStores(ctx, "devctl-artifacts-")
 	if err != nil {
 		return err
 	}
-	if err := c.RemoveImages(ctx, images.ServicesRepository+"*", deploying...); err != nil || !known {
+	if err := c.RemoveImages(ctx, images.ServicesRepository+"*", deploying...); err != nil {
 		return err
 	}
 	return c.RemoveImages(ctx, "localhost/devctl/*", used...)

@@ -118,7 +118,7 @@ func (g *Gateway) publishPorts(ctx context.Context, c *Cloud, w gateway.Wants) e
 		return err
 	}
 	defer unlock()
-	all, err := findProxies[gateway.Config](ctx, c, roleGateway)
+	all, err := c.findProxies[gateway.Config](ctx, roleGateway)
 	if err != nil {
 		return err
 	}

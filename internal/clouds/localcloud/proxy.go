@@ -46,7 +46,7 @@ type proxySpec struct {
 }
 
 // findProxies returns the proxies of a role by stack. After an interrupted replacement, the newer one counts.
-func findProxies[T any](ctx context.Context, c *Cloud, role string) (map[string]proxy[T], error) {
+func (c *Cloud) findProxies[T any](ctx context.Context, role string) (map[string]proxy[T], error) {
 	found, err := c.Containers(ctx, "list containers", docker.Labelled(labelRole+"="+role))
 	all := map[string]proxy[T]{}
 	for _, f := range slices.Backward(found) {

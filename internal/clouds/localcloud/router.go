@@ -21,7 +21,7 @@ const roleRouter = "router"
 
 // routeHosts replaces the hosts of a stack in the router. The router only exists while a stack has some.
 func (c *Cloud) routeHosts(ctx context.Context, stack string, sites gateway.Sites, set func() (*images.Set, error)) error {
-	found, err := findProxies[gateway.Router](ctx, c, roleRouter)
+	found, err := c.findProxies[gateway.Router](ctx, roleRouter)
 	if err != nil || len(sites.Hosts) == 0 && len(found[""].config[stack].Hosts) == 0 {
 		return err
 	}
@@ -30,7 +30,7 @@ func (c *Cloud) routeHosts(ctx context.Context, stack string, sites gateway.Site
 		return err
 	}
 	defer unlock()
-	if found, err = findProxies[gateway.Router](ctx, c, roleRouter); err != nil {
+	if found, err = c.findProxies[gateway.Router](ctx, roleRouter); err != nil {
 		return err
 	}
 	networks, err := c.stackNetworks(ctx)

@@ -29,7 +29,7 @@ func TestStoresCopyFromEachOther(t *testing.T) {
 	t.Cleanup(func() {
 		ctx := context.Background()
 		endLeasesOf(t, c, name)
-		_, _, err := c.removeStores(ctx, name)
+		_, err := c.removeStores(ctx, name)
 		must(errors.Join(err, c.RemoveImages(ctx, "localhost/"+name+"/*")))
 	})
 	service := func(id, command string) images.Image {

@@ -194,6 +194,6 @@ func Get(t *testing.T, cli *clientv3.Client, key string) string {
 
 // Refused reports whether the API has refused a request in this way.
 func Refused(err error, status int, message string) bool {
-	refusal := &api.Error{}
-	return errors.As(err, &refusal) && refusal.Status == status && strings.Contains(refusal.Message, message)
+	refusal, ok := errors.AsType[*api.Error](err)
+	return ok && refusal.Status == status && strings.Contains(refusal.Message, message)
 }

@@ -31,7 +31,7 @@ func (h Agents) getUsage(w http.ResponseWriter, r *http.Request) error {
 
 // Usage asks agents for their counters. It leaves out those that do not answer.
 func (h Agents) Usage(ctx context.Context, nodes []api.NodeRecord) map[string]api.NodeUsage {
-	return readAll[api.NodeUsage](ctx, h, nodes, api.PathUsage)
+	return h.readAll[api.NodeUsage](ctx, nodes, api.PathUsage)
 }
 
 // getUptimes asks the nodes that run a service.
@@ -49,7 +49,7 @@ func (h Agents) getUptimes(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	nodes := lists.Filter(s.Nodes, func(n api.NodeRecord) bool { return runs[n.Name] })
-	return server.Reply(w, readAll[api.Uptimes](r.Context(), h, nodes, api.PathUptimes+"?service="+url.QueryEscape(service)))
+	return server.Reply(w, h.readAll[api.Uptimes](r.Context(), nodes, api.PathUptimes+"?service="+url.QueryEscape(service)))
 }
 
 // getVolumeSizes asks the nodes that have volumes.
@@ -65,12 +65,12 @@ func (h Agents) getVolumeSizes(w http.ResponseWriter, r *http.Request) error {
 		stores[node] = true
 	}
 	nodes := lists.Filter(s.Nodes, func(n api.NodeRecord) bool { return stores[n.Name] })
-	return server.Reply(w, readAll[api.VolumeSizes](r.Context(), h, nodes, api.PathVolumeSizes))
+	return server.Reply(w, h.readAll[api.VolumeSizes](r.Context(), nodes, api.PathVolumeSizes))
 }
 
 // readAll asks agents at once, and returns their answers by node. It leaves out those that do not answer, or are too old for
 // the question.
-func readAll[T any](ctx context.Context, h Agents, nodes []api.NodeRecord, uri string) map[string]T {
+func (h Agents) readAll[T any](ctx context.Context, nodes []api.NodeRecord, uri string) map[string]T {
 	ctx, cancel := context.WithTimeout(ctx, readingTimeout)
 	defer cancel()
 
@@ -79,7 +79,7 @@ func readAll[T any](ctx context.Context, h Agents, nodes []api.NodeRecord, uri s
 	var all sync.WaitGroup
 	for _, n := range nodes {
 		all.Go(func() {
-			reading, err := read[T](ctx, h, n.Address, uri)
+			reading, err := h.read[T](ctx, n.Address, uri)
 			if err != nil {
 				h.Log.Debug("an agent sends no reading", "node", n.Name, "uri", uri, "error", err)
 				return
@@ -93,7 +93,7 @@ func readAll[T any](ctx context.Context, h Agents, nodes []api.NodeRecord, uri s
 	return readings
 }
 
-func read[T any](ctx context.Context, h Agents, address, uri string) (reading T, err error) {
+func (h Agents) read[T any](ctx context.Context, address, uri string) (reading T, err error) {
 	resp, err := h.get(ctx, address, uri)
 	if err != nil {
 		return reading, err

@@ -82,8 +82,8 @@ func (m *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		return
 	}
-	refusal := &api.Error{}
-	if !errors.As(err, &refusal) {
+	refusal, ok := errors.AsType[*api.Error](err)
+	if !ok {
 		m.Log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
 		refusal = &api.Error{Status: http.StatusInternalServerError, Message: err.Error()}
 	}

@@ -68,11 +68,11 @@ func New(members *clientv3.Client, accounts Accounts, voters VoterCheck) http.Ha
 		fmt.Fprintln(w, encode(&pb.MemberListResponse{Members: []*pb.Member{{ClientURLs: []string{"http://" + r.Host}}}}))
 	})
 	mux.Handle("POST /v3/auth/authenticate", handler(b.authenticate))
-	mux.Handle("POST /v3/kv/range", unary(b, kv.Range))
-	mux.Handle("POST /v3/kv/put", unary(b, kv.Put))
-	mux.Handle("POST /v3/kv/deleterange", unary(b, kv.DeleteRange))
+	mux.Handle("POST /v3/kv/range", b.unary(kv.Range))
+	mux.Handle("POST /v3/kv/put", b.unary(kv.Put))
+	mux.Handle("POST /v3/kv/deleterange", b.unary(kv.DeleteRange))
 	mux.Handle("POST /v3/kv/txn", handler(b.txn))
-	mux.Handle("POST /v3/lease/grant", unary(b, leases.LeaseGrant))
+	mux.Handle("POST /v3/lease/grant", b.unary(leases.LeaseGrant))
 	mux.Handle("POST /v3/lease/keepalive", handler(b.keepAlive))
 	mux.Handle("POST /v3/watch", handler(b.watch))
 	return http.MaxBytesHandler(mux, maxRequest)
@@ -122,7 +122,7 @@ type message[T any] interface {
 }
 
 // unary serves a call with one answer.
-func unary[T any, Request message[T], Answer proto.Message](b bridge, call func(context.Context, Request, ...grpc.CallOption) (Answer, error)) http.HandlerFunc {
+func (b bridge) unary[T any, Request message[T], Answer proto.Message](call func(context.Context, Request, ...grpc.CallOption) (Answer, error)) http.HandlerFunc {
 	return handler(func(w http.ResponseWriter, r *http.Request) error {
 		req := Request(new(T))
 		if _, err := b.admit(r, req); err != nil {

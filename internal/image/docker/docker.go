@@ -142,8 +142,8 @@ func (e *Engine) Explain(ctx context.Context, action string, err error) error {
 
 // Silent reports whether an error means that Docker did not respond completely.
 func Silent(err error) bool {
-	var transport net.Error
-	return client.IsErrConnectionFailed(err) || errors.Is(err, context.DeadlineExceeded) || errors.As(err, &transport) ||
+	_, ofTransport := errors.AsType[net.Error](err)
+	return client.IsErrConnectionFailed(err) || errors.Is(err, context.DeadlineExceeded) || ofTransport ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 

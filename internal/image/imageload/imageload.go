@@ -129,9 +129,10 @@ func (l Loader) ensure(ctx context.Context, image, url string) error {
 		}
 	}
 
+	repository, _, _ := strings.CutLast(image, ":")
 	var finishing errgroup.Group
 	finishing.Go(func() error { return l.sync(ctx, image) })
-	finishing.Go(func() error { return l.prune(ctx, image, image[:strings.LastIndex(image, ":")], kept) })
+	finishing.Go(func() error { return l.prune(ctx, image, repository, kept) })
 	if err := finishing.Wait(); err != nil {
 		return err
 	}

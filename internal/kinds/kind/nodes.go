@@ -12,7 +12,7 @@ import (
 )
 
 // Tell posts an order to the agent of the node with this address, and waits until it is carried out.
-func Tell[T any](ctx context.Context, c Controller, address, path string, order T) error {
+func (c Controller) Tell[T any](ctx context.Context, address, path string, order T) error {
 	body, err := json.Marshal(order)
 	if err != nil {
 		return fmt.Errorf("encode the order: %w", err)

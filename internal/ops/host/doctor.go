@@ -135,9 +135,8 @@ func (d Doctor) checkSpec(ctx context.Context) Finding {
 	if err == nil {
 		err = ops.Abandonable(ctx.Done(), func() error { return compose.Check(d.Spec, d.Environ()) })
 	}
-	var wrong *stacks.SpecError
-	switch {
-	case errors.As(err, &wrong):
+	switch wrong, inSpec := errors.AsType[*stacks.SpecError](err); {
+	case inSpec:
 		return Fail(fmt.Sprintf("%s in the spec of stack %s", ops.Count(len(wrong.Problems), "problem", "problems"), d.Stack), d.Command("config check")+" lists what is wrong")
 	case err != nil:
 		return Fail(err.Error(), "choose an existing stack with -s, or a project with -C")

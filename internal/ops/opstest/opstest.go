@@ -125,8 +125,8 @@ func Explained(err error) string {
 	if err == nil {
 		return ""
 	}
-	text, next := err.Error(), (*ops.NextError)(nil)
-	if errors.As(err, &next) {
+	text := err.Error()
+	if next, ok := errors.AsType[*ops.NextError](err); ok {
 		text += "\nnext: " + next.Text(func(args string) string { return "devctl " + args })
 	}
 	return text

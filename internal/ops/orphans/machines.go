@@ -17,7 +17,7 @@ import (
 )
 
 // withAccount calls use if the stack has resources in a cloud account that is a T.
-func withAccount[T any](ctx context.Context, l Finder, use func(account T, saved []driver.Resource) error) error {
+func (l Finder) withAccount[T any](ctx context.Context, use func(account T, saved []driver.Resource) error) error {
 	if !l.inAccount() {
 		return nil
 	}
@@ -34,7 +34,7 @@ func withAccount[T any](ctx context.Context, l Finder, use func(account T, saved
 
 // Workers returns the machines of a cloud stack's workers, which are in no state. It returns nil for other stacks.
 func (l Finder) Workers(ctx context.Context) (workers driver.Workers, err error) {
-	err = withAccount(ctx, l, func(account driver.WorkerAccount, saved []driver.Resource) error {
+	err = l.withAccount(ctx, func(account driver.WorkerAccount, saved []driver.Resource) error {
 		workers, err = account.Workers(l.Spec, saved)
 		return err
 	})
@@ -47,7 +47,7 @@ func (l Finder) Workers(ctx context.Context) (workers driver.Workers, err error)
 // AdoptSuccessors puts the machines that the controllers have created into the state, in the place of the lost ones. It reports
 // whether there were any.
 func (l Finder) AdoptSuccessors(ctx context.Context) (adopted bool, err error) {
-	err = withAccount(ctx, l, func(account driver.FleetAccount, saved []driver.Resource) error {
+	err = l.withAccount(ctx, func(account driver.FleetAccount, saved []driver.Resource) error {
 		found, err := account.Successors(ctx, saved)
 		if err != nil {
 			return ops.WithNext(fmt.Errorf("look for machines that the controllers have replaced, nothing was changed: %w", err), "try again")
@@ -78,7 +78,7 @@ func (l Finder) reread(ctx context.Context, some []driver.Resource) error {
 
 // RemoveWorkers deletes the workers where the engine cannot. They would keep the network from being deleted.
 func (l Finder) RemoveWorkers(ctx context.Context) error {
-	return withAccount(ctx, l, func(account driver.FleetAccount, saved []driver.Resource) error {
+	return l.withAccount(ctx, func(account driver.FleetAccount, saved []driver.Resource) error {
 		l.Say("Deleting the workers of stack %s.", l.Stack)
 		stale, err := account.RemoveWorkers(ctx, l.Spec, saved)
 		if err != nil {
@@ -101,7 +101,7 @@ func (l Finder) Prepare(ctx context.Context, planned []engine.Event) error {
 	if !slices.ContainsFunc(planned, emptiesPool) {
 		return nil
 	}
-	return withAccount(ctx, l, func(account driver.FleetAccount, saved []driver.Resource) error {
+	return l.withAccount(ctx, func(account driver.FleetAccount, saved []driver.Resource) error {
 		return account.ReleaseWorkers(ctx, saved)
 	})
 }

@@ -170,7 +170,7 @@ func (t Tags) Remove(ctx context.Context) (used, unchecked []string, err error) 
 
 // MarkBackups renews the note of whose backups a folder has, so that it stays as long as the last of them.
 func (l Finder) MarkBackups(ctx context.Context) error {
-	return withAccount(ctx, l, func(account driver.Account, _ []driver.Resource) error {
+	return l.withAccount(ctx, func(account driver.Account, _ []driver.Resource) error {
 		return cloudaccount.Update{Spec: l.Spec, Project: l.Project, Account: account, Say: l.Say}.MarkBackups(ctx)
 	})
 }

@@ -59,9 +59,8 @@ func (s Session) run(ctx context.Context, argv []string) (exit int, err error) {
 	cmd := exec.CommandContext(ctx, "ssh", s.args(argv)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.Stdin, s.Stdout, s.Stderr
 	err = cmd.Run()
-	var ended *exec.ExitError
-	switch {
-	case errors.As(err, &ended) && ended.ExitCode() > 0:
+	switch ended, hasEnded := errors.AsType[*exec.ExitError](err); {
+	case hasEnded && ended.ExitCode() > 0:
 		return ended.ExitCode(), nil
 	case err != nil:
 		return 0, fmt.Errorf("run ssh: %w", err)

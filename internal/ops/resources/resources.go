@@ -117,8 +117,8 @@ func tagsOf(inputs map[string]any) map[string]string {
 				key, _ := item["key"].(string)
 				tags[key], _ = item["value"].(string)
 			case string:
-				if i := strings.LastIndex(item, ":"); i > 0 {
-					tags[item[:i]] = item[i+1:]
+				if name, value, found := strings.CutLast(item, ":"); found && name != "" {
+					tags[name] = value
 				}
 			}
 		}

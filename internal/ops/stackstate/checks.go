@@ -51,8 +51,9 @@ func CheckEmpty(ctx context.Context, stack string, state Saved, leftovers func(c
 // resources in it. foreign is set if it is the state of another stack.
 func CheckImport(ctx context.Context, stack string, state Saved, data []byte, force bool) (count int, foreign *engine.ForeignStateError, err error) {
 	count, err = state.CheckState(data)
+	foreign, _ = errors.AsType[*engine.ForeignStateError](err)
 	switch {
-	case errors.As(err, &foreign) && force:
+	case foreign != nil && force:
 		return count, foreign, nil
 	case foreign != nil:
 		return 0, nil, ops.WithNext(fmt.Errorf("import into stack %q: %w; nothing was changed", stack, err), "choose the stack with -s, or use --force to import it anyway")

@@ -108,8 +108,8 @@ func observe(ctx context.Context, c *redis.Client) (observation, error) {
 // write.
 func refusal(ctx context.Context, c *redis.Client) (string, error) {
 	_, err := c.Do(ctx, redis.Command{"PING"})
-	var refused redis.ReplyError
-	if !errors.As(err, &refused) {
+	refused, ok := errors.AsType[redis.ReplyError](err)
+	if !ok {
 		return "", err
 	}
 	if _, why, found := strings.Cut(string(refused), ": "); found {

@@ -171,8 +171,8 @@ func (s Source) OneDatabase() bool { return s.onlyDB }
 
 // unavailable reports whether a server lacks a command, or forbids it.
 func unavailable(err error) bool {
-	var reply redis.Error
-	if !errors.As(err, &reply) {
+	reply, ok := errors.AsType[redis.Error](err)
+	if !ok {
 		return false
 	}
 	text := strings.ToLower(reply.Error())

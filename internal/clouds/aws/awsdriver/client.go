@@ -50,7 +50,7 @@ type profile struct {
 // profileOf reads the user's settings once for each session. It sends no request. region is for the sign-in if they name none.
 func profileOf(ctx context.Context, region string) (*profile, error) {
 	session := driver.SessionOf(ctx)
-	return driver.Once(session, func() (*profile, error) {
+	return session.Once(func() (*profile, error) {
 		p := &profile{}
 		p.loginVariables = sync.OnceValues(p.serveLogin)
 		role := func(o *stscreds.AssumeRoleOptions) {

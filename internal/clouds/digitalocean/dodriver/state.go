@@ -35,7 +35,7 @@ var errNoStateKey = fmt.Errorf("there is no key for the state in Spaces: set the
 // FindStateKey returns the key in the variables for Spaces, or else a Spaces key in the settings for AWS. It cannot
 // be an imported one, because reading those needs the state.
 func FindStateKey(ctx context.Context) (StateKey, error) {
-	return driver.Once(driver.SessionOf(ctx), func() (key StateKey, err error) {
+	return driver.SessionOf(ctx).Once(func() (key StateKey, err error) {
 		key.Value = sdk.Credentials{AccessKeyID: os.Getenv(spacesKey.ID.Env), SecretAccessKey: os.Getenv(spacesKey.Secret.Env)}
 		// A user with two Spaces keys may have the state in another team than the stack.
 		hasSecondKey := strings.HasPrefix(os.Getenv("AWS_ACCESS_KEY_ID"), "DO")

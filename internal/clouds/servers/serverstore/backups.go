@@ -34,7 +34,7 @@ type backups struct {
 }
 
 func (b *backups) List(ctx context.Context) ([]backup.Info, error) {
-	all, err := parseAll(ctx, b.folder, backup.InfoObject(".", "*"), backup.ParseInfo)
+	all, err := b.folder.parseAll(ctx, backup.InfoObject(".", "*"), backup.ParseInfo)
 	b.listed.Store(&all)
 	return all, err
 }

@@ -109,7 +109,7 @@ func (f folder) check(ctx context.Context, file, want string) error {
 }
 
 // parseAll reads the small files that match a pattern, with one login. If some are damaged, it also returns the others.
-func parseAll[T any](ctx context.Context, f folder, pattern string, parse func([]byte) (T, error)) (all []T, err error) {
+func (f folder) parseAll[T any](ctx context.Context, pattern string, parse func([]byte) (T, error)) (all []T, err error) {
 	out := f.start(ctx, packMatching, pattern, nil)
 	defer out.Close()
 	var unparsed error

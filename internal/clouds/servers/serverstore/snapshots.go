@@ -29,7 +29,7 @@ func (s snapshots) List(ctx context.Context) ([]snapshot.Info, error) {
 // locate also returns the folders with each snapshot, by its name.
 func (s snapshots) locate(ctx context.Context) (all []snapshot.Info, homes map[string][]folder, err error) {
 	found, failures := backup.AskAll(s, func(f folder) ([]snapshot.Info, error) {
-		return parseAll(ctx, f, snapshot.InfoDir+"/*.json", snapshot.ParseInfo)
+		return f.parseAll(ctx, snapshot.InfoDir+"/*.json", snapshot.ParseInfo)
 	})
 	homes = map[string][]folder{}
 	copies := map[string][]snapshot.Info{}
@@ -69,7 +69,7 @@ func (s snapshots) Latest(ctx context.Context, _ findKeyByID) (*snapshot.Latest,
 		return nil, err
 	}
 	found, failures := backup.AskAll(homes[all[0].Name], func(f folder) ([]*snapshot.Latest, error) {
-		return parseAll(ctx, f, snapshot.LatestFile, func(text []byte) (*snapshot.Latest, error) {
+		return f.parseAll(ctx, snapshot.LatestFile, func(text []byte) (*snapshot.Latest, error) {
 			keys := new(snapshot.Latest)
 			return keys, json.Unmarshal(text, keys)
 		})

@@ -231,7 +231,7 @@ func without(st api.Status, services []string) api.Status {
 func (l *leader) send(ctx context.Context, n api.NodeRecord, o order) error {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
-	if err := kind.Tell(ctx, l.Controller, n.Address, api.PathMaintenance, o); err != nil {
+	if err := l.Controller.Tell(ctx, n.Address, api.PathMaintenance, o); err != nil {
 		return fmt.Errorf("tell %s to %s: %w", n.Name, o.Action, err)
 	}
 	return nil

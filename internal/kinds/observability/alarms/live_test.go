@@ -142,7 +142,7 @@ func startManagers(t *testing.T, count int, config string) (m managers, processe
 		processes, m.urls = append(processes, program.Start(t, program.Alertmanager(t), args...)), append(m.urls, url)
 		peers = append(peers, "--cluster.peer="+gossip.Addr().String())
 		poll.Until(t, "Alertmanager has its peers", func() error {
-			st, err := call[struct{ Cluster struct{ Peers []struct{} } }](t.Context(), m, url, http.MethodGet, "status", nil)
+			st, err := m.call[struct{ Cluster struct{ Peers []struct{} } }](t.Context(), url, http.MethodGet, "status", nil)
 			if err == nil && len(st.Cluster.Peers) < len(peers) {
 				return fmt.Errorf("it has %d", len(st.Cluster.Peers))
 			}

@@ -39,7 +39,7 @@ type managers struct {
 var errNoManager = errors.New("no Alertmanager responds")
 
 // call sends a request to one Alertmanager.
-func call[T any](ctx context.Context, m managers, base, method, path string, body []byte) (answer T, err error) {
+func (m managers) call[T any](ctx context.Context, base, method, path string, body []byte) (answer T, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	header := http.Header{"Content-Type": {"application/json"}}
@@ -57,11 +57,11 @@ func call[T any](ctx context.Context, m managers, base, method, path string, bod
 }
 
 // callAll sends a request to all at once. It returns the answers, and those who gave them. It only fails if there are none.
-func callAll[T any](ctx context.Context, m managers, method, path string, body []byte) (answers []T, from managers, err error) {
+func (m managers) callAll[T any](ctx context.Context, method, path string, body []byte) (answers []T, from managers, err error) {
 	all, errs := make([]T, len(m.urls)), make([]error, len(m.urls))
 	var calls sync.WaitGroup
 	for i, base := range m.urls {
-		calls.Go(func() { all[i], errs[i] = call[T](ctx, m, base, method, path, body) })
+		calls.Go(func() { all[i], errs[i] = m.call[T](ctx, base, method, path, body) })
 	}
 	calls.Wait()
 	from.transport, err = m.transport, errNoManager
@@ -123,8 +123,8 @@ func oneLine(text string) string { return shortLine(text, maxSummary) }
 func shortLine(text string, limit int) string {
 	if len(text) > limit {
 		text = text[:limit]
-		if end := strings.LastIndex(text, "; "); end > 0 {
-			text = text[:end]
+		if whole, _, _ := strings.CutLast(text, "; "); whole != "" {
+			text = whole
 		}
 	}
 	text = strings.ToValidUTF8(text, "")
@@ -133,7 +133,7 @@ func shortLine(text string, limit int) string {
 
 // alerts returns those of all Alertmanagers, and who has responded.
 func (m managers) alerts(ctx context.Context) ([]alert, managers, error) {
-	answers, live, err := callAll[[]alert](ctx, m, http.MethodGet, "alerts", nil)
+	answers, live, err := m.callAll[[]alert](ctx, http.MethodGet, "alerts", nil)
 	return slices.Concat(answers...), live, err
 }
 
@@ -163,7 +163,7 @@ func (m managers) hear(ctx context.Context, known []api.Alarm) hearing {
 	type status struct {
 		Started time.Time `json:"uptime"`
 	}
-	all, _, err := callAll[status](ctx, live, http.MethodGet, "status", nil)
+	all, _, err := live.callAll[status](ctx, http.MethodGet, "status", nil)
 	if err != nil { // without an answer, the alarm stays
 		return out
 	}
@@ -190,6 +190,6 @@ func reminders(d api.Deployment, forgotten []api.Alarm, now time.Time) (out []al
 // raise gives alarms to all, as Prometheus does.
 func (m managers) raise(ctx context.Context, alerts ...alert) error {
 	body, _ := json.Marshal(alerts) // it is plain data
-	_, _, err := callAll[struct{}](ctx, m, http.MethodPost, "alerts", body)
+	_, _, err := m.callAll[struct{}](ctx, http.MethodPost, "alerts", body)
 	return err
 }

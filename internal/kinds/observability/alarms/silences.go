@@ -38,7 +38,7 @@ type silencer struct {
 }
 
 func (m managers) silencer(ctx context.Context) (silencer, error) {
-	answers, live, err := callAll[[]silence](ctx, m, http.MethodGet, "silences", nil)
+	answers, live, err := m.callAll[[]silence](ctx, http.MethodGet, "silences", nil)
 	if err != nil {
 		return silencer{}, err
 	}
@@ -71,11 +71,11 @@ func (s silencer) put(ctx context.Context, wanted api.Silence, now time.Time) (s
 		}
 	}
 	body, _ := json.Marshal(next) // it is plain data
-	answer, err := call[struct{ SilenceID string }](ctx, s.managers, s.url, http.MethodPost, "silences", body)
+	answer, err := s.managers.call[struct{ SilenceID string }](ctx, s.url, http.MethodPost, "silences", body)
 	return answer.SilenceID, err
 }
 
 func (s silencer) end(ctx context.Context, one api.Silence) error {
-	_, err := call[struct{}](ctx, s.managers, s.url, http.MethodDelete, "silence/"+one.ID, nil)
+	_, err := s.managers.call[struct{}](ctx, s.url, http.MethodDelete, "silence/"+one.ID, nil)
 	return err
 }

@@ -21,7 +21,7 @@ func Unsent(ctx context.Context, nodes http.RoundTripper, n api.NodeRecord) bool
 	ctx, cancel := context.WithTimeout(ctx, sender.FlushTime+time.Second)
 	defer cancel()
 
-	err := kind.Tell(ctx, kind.Controller{Nodes: nodes}, n.Address, pathFlush, struct{}{})
+	err := kind.Controller{Nodes: nodes}.Tell(ctx, n.Address, pathFlush, struct{}{})
 	_, refused := errors.AsType[*nodecall.Refusal](err)
 
 	return refused // an agent that does not respond must not keep its machine

@@ -153,8 +153,8 @@ func insist[T any](attempts int, ask func() (T, error)) (T, error) {
 }
 
 func isTimeout(err error) bool {
-	var slow net.Error
-	return errors.As(err, &slow) && slow.Timeout()
+	slow, ok := errors.AsType[net.Error](err)
+	return ok && slow.Timeout()
 }
 
 // awaited returns the end of a sentence about a server that lacks copies, or "" if all nodes for servers respond.

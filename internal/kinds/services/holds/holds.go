@@ -132,5 +132,5 @@ func (p Proxies) send(ctx context.Context, n api.NodeRecord, o Order) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	o.Port = p.port
-	return kind.Tell(ctx, p.Controller, n.Address, Path, o)
+	return p.Controller.Tell(ctx, n.Address, Path, o)
 }
