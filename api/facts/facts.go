@@ -27,6 +27,8 @@ type Cloud struct {
 	Anonymous bool
 	// BlocksVRRP is set if firewalls do not let VRRP pass. The load balancers then elect one of them in etcd.
 	BlocksVRRP bool
+	// HidesBackups is set if main nodes may add and read backups, but not list them.
+	HidesBackups bool
 
 	// EndpointToken names the secret with which Anonymous machines move the endpoint's address.
 	EndpointToken string

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/api/facts"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
 	"devctl/internal/kinds/kind"
@@ -55,7 +56,7 @@ func (l *leader) hasPredecessor(ctx context.Context, s state) bool {
 	place, canList := l.Backups(s.Deployment).(interface {
 		List(context.Context) ([]backup.Info, error)
 	})
-	if !canList {
+	if !canList || facts.Of(s.Deployment.Endpoint.Platform).HidesBackups {
 		return false
 	}
 
