@@ -215,8 +215,10 @@ func (s *guestShop) restartProxy() {
 	s.checkOrders(s.server.IPv4)
 }
 
-// describeNetwork prints the names of the kernel's tables, and devctl's routes.
-const describeNetwork = "{ nft list tables | grep -v 'inet filter'; ip route show table all root 198.19.0.0/16; } | sort"
+// describeNetwork prints the names of the kernel's tables, and devctl's routes. It leaves out those that earlier
+// instances have left behind, which nobody needs to restore.
+const describeNetwork = "{ nft list tables | grep -v 'inet filter'; ip route show table all root 198.19.0.0/16; } | " +
+	"grep -v '^unreachable [0-9.]* *$' | sort"
 
 // reloadFirewall runs Debian's nftables.service, which deletes all tables. networkd deletes routes that it does not know.
 func (s *guestShop) reloadFirewall() {
