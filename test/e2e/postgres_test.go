@@ -177,7 +177,7 @@ func TestPostgres(t *testing.T) {
 		s.refuses(t, "already is", "postgres", "create", "shop")
 		s.refuses(t, "needs its own worker", "postgres", "update", "shop", "--replicas", "3")
 		s.refuses(t, "has only", "postgres", "update", "shop", "--memory", "2000GiB")
-		s.refuses(t, "pg_dump", "postgres", "update", "shop", "--version", "18")
+		s.refuses(t, "only runs PostgreSQL 17", "postgres", "update", "shop", "--version", "18")
 		s.refuses(t, "has no member on", "postgres", "switchover", "shop", "--to", "main-1")
 		s.refuses(t, "uses PostgreSQL server shop", "postgres", "delete", "shop", "--yes")
 		s.prints(t, "No changes", "up", "--yes")
