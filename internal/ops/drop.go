@@ -117,3 +117,12 @@ func (s Stack) Delete(ctx context.Context, what api.DropSubject, noBackup bool, 
 	}
 	return drop, err
 }
+
+// Reopen starts the services of a closed stack again, and opens its databases. It also works after ctx has ended.
+func (s Stack) Reopen(ctx context.Context) error {
+	_, err := Ask(context.WithoutCancel(ctx), s.API.CancelBackup)
+	if Refused(err, http.StatusConflict) { // it is open
+		return nil
+	}
+	return err
+}

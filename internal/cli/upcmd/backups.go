@@ -164,7 +164,7 @@ func saveHere(ctx context.Context, sess *session.Session, s ops.Stack, timeout t
 
 // reopen undoes the closing of a stack of which destroy has removed nothing.
 func reopen(ctx context.Context, sess *session.Session, stack string) {
-	err := sess.Last(stack).With(context.WithoutCancel(ctx), func(s ops.Stack, _ *stacks.Outputs) error { return backups.Reopen(ctx, s) })
+	err := sess.Last(stack).With(context.WithoutCancel(ctx), func(s ops.Stack, _ *stacks.Outputs) error { return s.Reopen(ctx) })
 	if err != nil {
 		sess.Warnf("its services may still be stopped: %s. %s starts them.", err, sess.Command("backup cancel"))
 	}

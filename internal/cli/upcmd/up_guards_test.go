@@ -3,6 +3,7 @@ package upcmd_test
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"testing"
 
@@ -89,6 +90,34 @@ func TestNewNetworkWithoutControllers(t *testing.T) {
 			w.Run("up", "--yes", "--allow-replace", "network").Want(t, tc.code, tc.want)
 			if ran := slices.Contains(w.Env.Calls, "up"); ran != (tc.code == 0) {
 				t.Errorf("the update ran: %v", ran)
+			}
+		})
+	}
+}
+
+func TestUpAfterAnInterruptedDestroy(t *testing.T) {
+	t.Parallel()
+	for name, closed := range map[string]bool{"it has closed the stack": true, "another conflict": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := clitest.NewWorld(t)
+			status := clitest.Status()
+			if closed {
+				status.Conditions = api.Conditions{api.CodeStackClosed.Of("", "it is closed")}
+			}
+			w.Cluster.Statuses = []api.Status{status}
+			w.Cluster.OnDeploy = func() {
+				w.Cluster.Refuse = &api.Error{Status: http.StatusConflict, Message: "not now"}
+				if w.Cluster.Reopened {
+					w.Cluster.Refuse = nil
+					w.Cluster.Statuses = []api.Status{clitest.Status()}
+				}
+			}
+
+			if got := w.Run("up", "--yes"); closed {
+				got.Want(t, 0, "An interrupted destroy has stopped the services, so they start again.")
+			} else if got.Want(t, 1, "not now"); w.Cluster.Reopened {
+				t.Error("it has cancelled a backup")
 			}
 		})
 	}

@@ -144,15 +144,6 @@ func (b LastBackup) TakeClosed(ctx context.Context, s ops.Stack, timeout time.Du
 	return err
 }
 
-// Reopen starts the services of a closed stack again, and opens its databases. It also works after ctx has ended.
-func Reopen(ctx context.Context, s ops.Stack) error {
-	_, err := ops.Ask(context.WithoutCancel(ctx), s.API.CancelBackup)
-	if ops.Refused(err, http.StatusConflict) { // it is open
-		return nil
-	}
-	return err
-}
-
 func errLate(timeout time.Duration) error {
 	return fmt.Errorf("it was not complete after %s (--timeout gives it more time)", timeout)
 }

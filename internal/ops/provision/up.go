@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -164,10 +165,18 @@ func (u Update) deploy(ctx context.Context, d deploy.Deploy, running *Running, s
 	if err != nil {
 		return false, err
 	}
-	if workers == nil {
-		running.Status, changed, err = d.Run(ctx)
-	} else {
-		running.Status, changed, err = u.deployAndRoll(ctx, d, workers)
+	run := d.Run
+	if workers != nil {
+		run = func(ctx context.Context) (api.Status, bool, error) { return u.deployAndRoll(ctx, d, workers) }
+	}
+
+	running.Status, changed, err = run(ctx)
+	if ops.Refused(err, http.StatusConflict) && isLeftClosed(ctx, d, running.Changed) {
+		d.Stack.Say("An interrupted destroy has stopped the services, so they start again.")
+		if err := d.Stack.Reopen(ctx); err != nil {
+			return false, fmt.Errorf("open stack %q again: %w", d.Spec.Stack, err)
+		}
+		running.Status, changed, err = run(ctx)
 	}
 	if err != nil {
 		return changed, err
@@ -175,6 +184,16 @@ func (u Update) deploy(ctx context.Context, d deploy.Deploy, running *Running, s
 
 	running.Status, err = u.awaitDatabases(ctx, d, running.Status)
 	return changed, err
+}
+
+// isLeftClosed reports whether a destroy has closed the stack for its last backup, and no longer runs. On a cloud, only
+// the engine's lock stops the destroy of another machine. So that is only certain after the engine has changed something.
+func isLeftClosed(ctx context.Context, d deploy.Deploy, provisioned bool) bool {
+	if d.Spec.Facts().Rented && !provisioned {
+		return false
+	}
+	st, err := d.Stack.Status(ctx)
+	return err == nil && len(st.Conditions.With(api.CodeStackClosed)) > 0
 }
 
 // deployAndRoll deploys before it replaces the workers: a roll needs a healthy stack, and the deployment may be the repair.
