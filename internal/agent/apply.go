@@ -192,7 +192,8 @@ func (r *reconciler) activation(
 		}
 		i := slices.IndexFunc(r.kinds, func(k kind.Agent) bool { return k.Renews != nil && r.renewable(k, a, owned, onDisk) })
 		if i >= 0 {
-			return func(ctx context.Context, unit string) error { return r.renew(ctx, r.kinds[i], unit) }, true
+			changed := owned.Hash == "" || onDisk != a.Text // an interrupted installation may have written it
+			return func(ctx context.Context, unit string) error { return r.renew(ctx, r.kinds[i], unit, changed) }, true
 		}
 	}
 
@@ -231,8 +232,14 @@ func (r *reconciler) allFiles(a api.Assignment, owned applied, property func(f a
 	return len(owned.Files) == len(r.files[a.Unit])
 }
 
-// renew gives a running unit its new files.
-func (r *reconciler) renew(ctx context.Context, k kind.Agent, unit string) error {
+// renew gives a running unit its new files. changed is set if its unit file may be among them.
+func (r *reconciler) renew(ctx context.Context, k kind.Agent, unit string, changed bool) error {
+	if changed {
+		if err := r.systemd.applyMemoryLimit(ctx, unit); err != nil {
+			return err
+		}
+	}
+
 	err := k.Renew(ctx, r.node, r.desired[unit], r.files[unit])
 	if errors.Is(err, kind.ErrRefused) {
 		r.log.Warn("a unit does not accept its new files while it runs, restarting it", "unit", unit, "error", err)

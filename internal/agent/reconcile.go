@@ -30,6 +30,7 @@ type manager interface {
 	disable(ctx context.Context, unit string) error
 	restart(ctx context.Context, unit string) error
 	refresh(ctx context.Context, unit string) error // reloads its files, or starts it if it does not run
+	applyMemoryLimit(ctx context.Context, unit string) error
 	start(ctx context.Context, unit string) error
 	stop(ctx context.Context, unit string) error
 	// forget resets a unit's failures.

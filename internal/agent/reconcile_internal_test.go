@@ -72,6 +72,10 @@ func (f *fakeSystemd) restart(_ context.Context, unit string) error {
 	return f.call("restart", unit)
 }
 
+func (f *fakeSystemd) applyMemoryLimit(_ context.Context, unit string) error {
+	return f.call("limit", unit)
+}
+
 func (f *fakeSystemd) refresh(_ context.Context, unit string) error { return f.call("refresh", unit) }
 
 func (f *fakeSystemd) start(_ context.Context, unit string) error {
@@ -319,7 +323,7 @@ func TestPasswordsOfRedis(t *testing.T) {
 		t.Errorf("without an answer: %v, calls %q, units %+v", err, calls, b.units)
 	}
 	answer = nil
-	b.expect("it answers again", "enable redis-1.service", "reload")
+	b.expect("it answers again", "enable redis-1.service", "reload", "limit redis-1.service")
 	want := []string{"maxmemory 1\nmasterauth pw2\n", "maxmemory 1\nmasterauth other\n", "maxmemory 1\nmasterauth other\n"}
 	if d := cmp.Diff(want, set); d != "" {
 		t.Errorf("files with the passwords (-want +got):\n%s", d)

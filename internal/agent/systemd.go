@@ -94,6 +94,15 @@ func (s *systemd) reload(ctx context.Context) error {
 	return s.call(ctx, "reload systemd", func(ctx context.Context, c *dbus.Conn) error { return c.ReloadContext(ctx) })
 }
 
+// applyMemoryLimit gives a running unit the limit in its file, which systemd 257 no longer does in a reload. Setting any
+// property of memory applies all of them. The limit itself would stay in a drop-in, and hide later versions of the file.
+func (s *systemd) applyMemoryLimit(ctx context.Context, unit string) error {
+	return s.call(ctx, "apply the memory limit of "+unit, func(ctx context.Context, c *dbus.Conn) error {
+		accounting := dbus.Property{Name: "MemoryAccounting", Value: godbus.MakeVariant(true)}
+		return c.SetUnitPropertiesContext(ctx, unit, true, accounting)
+	})
+}
+
 func (s *systemd) enable(ctx context.Context, unit string) error {
 	return s.call(ctx, "enable "+unit, func(ctx context.Context, c *dbus.Conn) error {
 		_, _, err := c.EnableUnitFilesContext(ctx, []string{unit}, false, true)
