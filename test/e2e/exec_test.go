@@ -11,6 +11,7 @@ import (
 
 	"github.com/creack/pty"
 
+	"devctl/api"
 	"devctl/test/poll"
 	"devctl/test/program"
 )
@@ -64,7 +65,7 @@ func commandsThroughControllers(t *testing.T, s *stack) {
 		{"admin", "exec node/main-9 id", 1, `no node "main-9"`},
 		{"admin", "volume backup data data.tar", 0, ""},
 		{"admin", "volume restore second data.tar", 0, "Restored volume second"},
-		{"admin", "exec worker-1 podman volume export second", 0, "hello"},
+		{"admin", "exec worker-1 -- grep -rh hello " + api.VolumesDir + "/second", 0, "hello"},
 		{"admin", "volume rm second --yes", 0, "Deleted volume second"},
 	} {
 		r := user.run(t, strings.Fields("--access="+c.role+".json "+c.line)...)
