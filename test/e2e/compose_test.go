@@ -205,7 +205,7 @@ func TestCompose(t *testing.T) {
 		got := strings.Fields(s.must(t, "exec", "monitor-1", "--", "sh", "-ec", script).stdout)
 		got = append(got, strings.Fields(docker(t, "exec", home(t, s.complete(t), "app-monitor-1.service").ID,
 			"podman", "inspect", "--format={{.Config.Labels.team}} {{.Config.StopSignal}} {{.HostConfig.Dns}}", "app-monitor-1"))...)
-		if want := strings.Fields("1000 /tmp 1000 8192 site podman-init value-149 nameserver 127.0.0.11 writable ro ops 2 [198.18.71.1]"); !slices.Equal(got, want) {
+		if want := strings.Fields("1000 /tmp 1000 8192 site podman-init value-149 nameserver 127.0.0.11 writable ro ops SIGINT [198.18.71.1]"); !slices.Equal(got, want) {
 			t.Errorf("they are %q, want %q", got, want)
 		}
 	})

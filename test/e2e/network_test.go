@@ -60,12 +60,13 @@ func (s *stack) prints(t *testing.T, want string, args ...string) {
 
 // describeNetwork takes the file of a node's map, and prints its containers' processes, its routes and its rules.
 // A route stays when its instance leaves the map, and no repair must bring that one back.
+// The same holds for podman's chain for strict isolation, to which no rule leads.
 const describeNetwork = `systemctl show --property=MainPID 'app-*.service' | sort
 ip -4 route show table all | sort | while read -r route; do
 	instance=$(echo "$route" | sed -nE 's/^(unreachable )?(198\.19\.1[0-9.]+)( .*)?$/\2/p')
 	if [ -z "$instance" ] || grep -qF "\"$instance\"" %s; then echo "$route"; fi
 done
-{ nft list tables | grep devctl; iptables-save | grep -e '^-A.*NETAVARK'; } | sort`
+{ nft list tables | grep devctl; iptables-save | grep -e '^-A.*NETAVARK' | grep -v '^-A NETAVARK_ISOLATION_3'; } | sort`
 
 // TestNetwork checks names, undeclared ports and separate networks on two workers.
 func TestNetwork(t *testing.T) {
