@@ -28,9 +28,13 @@ const (
 // node. A store that refuses smaller numbers takes no writes from an old instance that was frozen.
 const FenceVariable = "DEVCTL_FENCE"
 
-// removeInstance also removes the volumes without a name, which an image asks for with VOLUME. podman has only 2,048 locks for
+// RemoveInstance also removes the volumes without a name, which an image asks for with VOLUME. podman has only 2,048 locks for
 // containers and volumes.
-var removeInstance = Command{Podman, "rm", "--force", "--volumes", "--ignore", "%N"}
+func RemoveInstance(container string) Command {
+	return Command{Podman, "rm", "--force", "--volumes", "--ignore", container}
+}
+
+var removeInstance = RemoveInstance("%N")
 
 // InstanceFile returns the name of an instance's i-th file, in the folder of its unit.
 func InstanceFile(i int) string { return fmt.Sprintf("file-%d", i+1) }

@@ -20,6 +20,7 @@ import (
 	"devctl/internal/agent/firststart"
 	"devctl/internal/agent/healthcheck"
 	"devctl/internal/agent/readiness"
+	"devctl/internal/base/child"
 	"devctl/units"
 )
 
@@ -35,6 +36,10 @@ const (
 // ended writes the delays to a drop-in of the unit, and makes systemd read it if it has changed. You can still start the
 // unit at once by hand, because systemd does the waiting. A unit that starts well the first time never runs this code.
 func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error {
+	if api.IsInstance(unit) && get("EXIT_CODE") == "killed" {
+		defer removeKilled(ctx, unit)
+	}
+
 	succeeded := get("SERVICE_RESULT") == "success" // it was asked to stop, or it exits by itself now and then
 	if succeeded && !units.IsFromCompose(unit) {
 		return nil
@@ -101,6 +106,13 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 		return fmt.Errorf("reload systemd: %w", err)
 	}
 	return nil
+}
+
+// removeKilled makes a first attempt to remove a container whose monitor was killed too. podman 5 fails then, and only
+// notes that the container has ended. So the unit's own attempt would leave it behind, and it would hold its volumes.
+func removeKilled(ctx context.Context, unit string) {
+	remove := units.RemoveInstance(strings.TrimSuffix(unit, ".service"))
+	_ = child.Run(ctx, remove[0], remove[1:]...)
 }
 
 func stopsOnRequest(ctx context.Context, systemd *dbus.Conn, unit string) (bool, error) {
