@@ -68,7 +68,7 @@ func TestForwardedHeaders(t *testing.T) {
 		fmt.Fprint(w, r.Header["X-Forwarded-For"], r.Header["X-Forwarded-Proto"])
 	}))
 	defer app.Close()
-	inFront(t, app.Listener.Addr(), Listener{Port: 17200, HTTP: true, Trusted: []string{"127.0.1.0/24"}})
+	inFront(t, app.Listener.Addr(), Listener{Port: 17500, HTTP: true, Trusted: []string{"127.0.1.0/24"}})
 	const claim = "X-Forwarded-For: 192.0.2.1, 192.0.2.2\r\nX-Forwarded-Proto: https\r\n"
 	for name, tc := range map[string]struct{ from, to, headers, want string }{
 		"client":                  {"127.0.0.2", "127.0.0.1", claim, "[127.0.0.2] [http]"},
@@ -78,7 +78,7 @@ func TestForwardedHeaders(t *testing.T) {
 		"proxy with two lines":    {"127.0.1.2", "127.0.0.1", claim + "X-Forwarded-For: 192.0.2.3\r\n", "[192.0.2.1, 192.0.2.2 192.0.2.3 127.0.1.2] [https]"},
 		"proxy without headers":   {"127.0.1.2", "127.0.0.1", "", "[127.0.1.2] [http]"},
 	} {
-		got, err := io.ReadAll(sendRaw(t, tc.from, tc.to+":17200", "GET / HTTP/1.0\r\n"+tc.headers+"\r\n"))
+		got, err := io.ReadAll(sendRaw(t, tc.from, tc.to+":17500", "GET / HTTP/1.0\r\n"+tc.headers+"\r\n"))
 		if !strings.HasSuffix(string(got), tc.want) {
 			t.Errorf("%s: got %q, %v; want %s", name, got, err, tc.want)
 		}
@@ -105,7 +105,7 @@ func TestUnusualHTTP(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer app.Close()
-	inFront(t, app.Addr(), Listener{Port: 17201, HTTP: true})
+	inFront(t, app.Addr(), Listener{Port: 17501, HTTP: true})
 	const rest, ok = " HTTP/1.1\r\nHost: web\r\n", "HTTP/1.1 200 OK\r\n"
 	const get, fine, upgrade = "GET /" + rest, "«" + ok + "»\r\n", "Connection: Upgrade\r\nUpgrade: "
 	long := strings.Repeat("x", maxHeaderBytes-50)
@@ -128,7 +128,7 @@ func TestUnusualHTTP(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			plain := strings.NewReplacer("«", "", "»", "").Replace
-			from := sendRaw(t, "127.0.0.1", "127.0.0.1:17201", plain(turns[0]))
+			from := sendRaw(t, "127.0.0.1", "127.0.0.1:17501", plain(turns[0]))
 			_ = app.SetDeadline(time.Now().Add(poll.Limit))
 			to, err := app.Accept()
 			if err != nil {
@@ -146,7 +146,7 @@ func TestUnusualHTTP(t *testing.T) {
 		})
 	}
 	for _, header := range []string{"Content-Length : 4", "Cookie: " + long + long[:20000]} {
-		line, err := bufio.NewReader(sendRaw(t, "127.0.0.1", "127.0.0.1:17201", get+header+"\r\n\r\n")).ReadString('\n')
+		line, err := bufio.NewReader(sendRaw(t, "127.0.0.1", "127.0.0.1:17501", get+header+"\r\n\r\n")).ReadString('\n')
 		if !strings.HasPrefix(line, "HTTP/1.1 4") {
 			t.Errorf("%.20s: got %q, %v; want a refusal", header, line, err)
 		}
@@ -168,11 +168,11 @@ func TestHTTP2(t *testing.T) {
 	app.Config.Protocols.SetUnencryptedHTTP2(true)
 	app.Start()
 	defer app.Close()
-	encryption := inFront(t, app.Listener.Addr(), Listener{Port: 17202, Certificate: "PEM"}, Listener{Port: 17203, Certificate: "PEM", HTTP: true},
-		Listener{Port: 17204, Certificate: "PEM", HTTP: true, HTTP2: true})
+	encryption := inFront(t, app.Listener.Addr(), Listener{Port: 17502, Certificate: "PEM"}, Listener{Port: 17503, Certificate: "PEM", HTTP: true},
+		Listener{Port: 17504, Certificate: "PEM", HTTP: true, HTTP2: true})
 	browser := &http.Client{Transport: &http.Transport{TLSClientConfig: encryption, ForceAttemptHTTP2: true}, Timeout: poll.Limit}
 	large := strings.Repeat("x", maxHeaderBytes-200)
-	for port, want := range map[int]string{17202: "HTTP/1.1 HTTP/1.1", 17203: "HTTP/2.0 HTTP/1.1", 17204: "HTTP/2.0 HTTP/2.0"} {
+	for port, want := range map[int]string{17502: "HTTP/1.1 HTTP/1.1", 17503: "HTTP/2.0 HTTP/1.1", 17504: "HTTP/2.0 HTTP/2.0"} {
 		req, _ := http.NewRequest(http.MethodGet, fmt.Sprint("https://127.0.0.1:", port), nil)
 		req.Header.Set("Large", large)
 		req.Header.Set("Content-Type", "application/grpc-web")
@@ -204,8 +204,8 @@ func TestGRPC(t *testing.T) {
 	go server.Serve(app)
 	defer server.Stop()
 	listeners := []Listener{
-		{Port: 17205}, {Port: 17206, HTTP: true}, {Port: 17207, Certificate: "PEM"}, {Port: 17208, Certificate: "PEM", HTTP: true},
-		{Port: 17209, HTTP: true, HTTP2: true, Instances: []Instance{{Name: "stopped", Addr: "127.0.0.8", Port: 17209}}},
+		{Port: 17505}, {Port: 17506, HTTP: true}, {Port: 17507, Certificate: "PEM"}, {Port: 17508, Certificate: "PEM", HTTP: true},
+		{Port: 17509, HTTP: true, HTTP2: true, Instances: []Instance{{Name: "stopped", Addr: "127.0.0.8", Port: 17509}}},
 	}
 	encryption := inFront(t, app.Addr(), listeners...)
 	for _, l := range listeners {
