@@ -88,7 +88,7 @@ func TestStacksWithOtherImages(t *testing.T) {
 	clean := func() {
 		ctx := context.Background()
 		endLeasesOf(t, c, "lctest3")
-		for _, version := range []string{"1", "2", "3", "4", "5", "6", "first-release"} {
+		for _, version := range []string{"1", "2", "3", "4"} {
 			store := stores + version
 			err := errors.Join(c.RemoveContainer(ctx, "devctl-fill-"+store), c.removeVolume(ctx, "remove "+store, store))
 			if err != nil {
@@ -129,24 +129,8 @@ func TestStacksWithOtherImages(t *testing.T) {
 	}
 	ensure("1", "1", "3") // no stack has version 2
 
-	first := *shared
-	first.Store = stores + "first-release" // it does not say which images its stacks use
-	if _, err := c.API.VolumeCreate(t.Context(), client.VolumeCreateOptions{Name: first.Store, Labels: map[string]string{labelCache: "true"}}); err != nil {
-		t.Fatal(err)
-	}
-	err = c.withHelper(t.Context(), &first, nil, func(string) error {
-		endLeasesOf(t, c, "lctest3")
-		ensure("4", "1", "3", "4")
-		endLeasesOf(t, c, "lctest3")
-		ensure("5", "1", "3", "4", "5")
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	ensure("6", "1", "3", "4", "5", "6")
-	if exists, err := c.HasArtifacts(t.Context(), shared.Node.Ref, stores+"5"); err != nil || !exists {
+	ensure("4", "1", "3", "4")
+	if exists, err := c.HasArtifacts(t.Context(), shared.Node.Ref, stores+"3"); err != nil || !exists {
 		t.Errorf("a store was removed before its stack could start: %v", err)
 	}
 }

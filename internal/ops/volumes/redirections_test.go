@@ -69,13 +69,16 @@ func TestNoClientHangs(t *testing.T) {
 func TestStaleRedirections(t *testing.T) {
 	size.Long(t, "it builds and boots a machine")
 	t.Parallel()
-	for suite, rules := range map[string]struct{ save, load string }{
-		"bookworm": {"iptables-save >/rules", "iptables-restore /rules"},
-		"trixie":   {"nft list table inet netavark >/rules", "nft delete table inet netavark; nft -f /rules"},
+	const saveIPTables, loadIPTables = "iptables-save >/rules", "iptables-restore /rules"
+	for name, rules := range map[string]struct{ suite, driver, save, load string }{
+		"Debian 12":    {"bookworm", "", saveIPTables, loadIPTables},
+		"Debian 13":    {"trixie", "", "nft list table inet netavark >/rules", "nft delete table inet netavark; nft -f /rules"},
+		"a local node": {"trixie", `firewall_driver = "iptables"`, saveIPTables, loadIPTables},
 	} {
-		t.Run(suite, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m, unit := bootWebMachine(t, suite)
+			m, unit := bootWebMachine(t, rules.suite)
+			m.write(t, "/etc/containers/containers.conf.d/firewall.conf", "[network]\n"+rules.driver)
 			answers := m.succeeds(t, "timeout 2 "+request)
 			m.start(t, unit)
 			poll.Until(t, "the first container answers", answers)

@@ -13,7 +13,7 @@ RUN mkdir -p /image/bin /image/etc /image/tmp \
  && tar -C /image -cf /image.tar .
 COPY containers.conf /etc/containers/
 # Services need no network here. Only the units of the test start, and none that would set up hardware.
-RUN sed -i '/^default_sysctls/c netns = "none"' /etc/containers/containers.conf \
+RUN sed -i -e /^firewall_driver/d -e '/^default_sysctls/c netns = "none"' /etc/containers/containers.conf \
  && printf '[storage]\ndriver = "vfs"\ngraphroot = "/var/lib/containers/storage"\nrunroot = "/run/containers/storage"\n' >/etc/containers/storage.conf \
  && rm -rf /lib/systemd/system/sysinit.target.wants /etc/systemd/system/*.wants
 ENV container=docker PODMAN_IGNORE_CGROUPSV1_WARNING=1
