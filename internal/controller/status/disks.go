@@ -14,6 +14,7 @@ import (
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
 	"devctl/internal/kinds"
+	"devctl/units"
 )
 
 const (
@@ -150,7 +151,7 @@ func describePart(s state.State, node string, p api.DiskPart) diskPart {
 
 	switch named := p.Name != ""; {
 	case p.Kind == api.DiskVolume && named:
-		return diskPart{name: "volume " + p.Name, shrink: shrinkVolume(s, p.Name)}
+		return diskPart{name: "volume " + p.Name, shrink: shrinkVolume(s, node, p.Name)}
 	case p.Kind == api.DiskVolume:
 		return diskPart{name: "other volumes", shrink: "find a volume to delete: devctl volume list"}
 	case p.Kind == api.DiskContainer && named:
@@ -168,17 +169,25 @@ func describePart(s state.State, node string, p api.DiskPart) diskPart {
 	return diskPart{name: "devctl's own files"}
 }
 
-// shrinkVolume names a command that works while the volume's service is down.
-func shrinkVolume(s state.State, volume string) string {
+// shrinkVolume names a command that works while the volume's service is down. The shell is the node's, because an image
+// may have none, or an entrypoint that would take the command for its arguments.
+func shrinkVolume(s state.State, node, volume string) string {
 	if s.Deployment == nil {
 		return ""
 	}
 
+	services := s.Target().Services
+	for _, server := range kinds.DatabaseServers(services) {
+		if server.Volume.Name == volume { // deleting its files would destroy it
+			return "drop data in the database: devctl service connect " + server.Service.Name
+		}
+	}
+
 	var used bool
-	for _, service := range api.VolumeUsers(s.Target().Services) {
+	for _, service := range api.VolumeUsers(services) {
 		for _, v := range service.Volumes {
 			if v.Name == volume && !v.ReadOnly {
-				return fmt.Sprintf("delete files in %s: devctl run %s -- sh", v.Target, service.Name)
+				return fmt.Sprintf("delete files in %s: devctl exec %s -- sh", units.VolumeFolder(volume), node)
 			}
 			used = used || v.Name == volume
 		}

@@ -23,9 +23,13 @@ func TestAdviceForAFullDisk(t *testing.T) {
 			filledBy(api.DiskVolume, "shop_postgres-abcdefgh-1"),
 			"(PostgreSQL server shop 20.0 GiB); drop or truncate a table: devctl postgres connect shop; or enlarge the disk",
 		},
-		"keys":               {filledBy(api.DiskVolume, "cache_redis-2"), "devctl redis connect cache;"},
-		"keys of a shard":    {filledBy(api.DiskData, "redis-1"), "(the Redis Cluster 20.0 GiB)"},
-		"uploads":            {filledBy(api.DiskVolume, "uploads"), "(volume uploads 20.0 GiB); delete files in /srv: devctl run web -- sh;"},
+		"keys":            {filledBy(api.DiskVolume, "cache_redis-2"), "devctl redis connect cache;"},
+		"keys of a shard": {filledBy(api.DiskData, "redis-1"), "(the Redis Cluster 20.0 GiB)"},
+		"uploads": {
+			filledBy(api.DiskVolume, "uploads"),
+			"(volume uploads 20.0 GiB); delete files in /var/lib/devctl-volumes/uploads/_data: devctl exec worker-1 -- sh;",
+		},
+		"an own database":    {filledBy(api.DiskVolume, "tables"), "(volume tables 20.0 GiB); drop data in the database: devctl service connect db;"},
 		"an unused volume":   {filledBy(api.DiskVolume, "old"), "devctl volume delete old;"},
 		"files in container": {filledBy(api.DiskContainer, "web"), "devctl service restart web;"},
 		"a log":              {filledBy(api.DiskLogs, "/var/log/syslog"), "devctl exec worker-1 -- truncate -s 0 /var/log/syslog;"},
@@ -42,7 +46,10 @@ func TestAdviceForAFullDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := serving()
-			s.Deployment.Services = []api.Service{{Name: "web", Volumes: []api.Volume{{Name: "uploads", Target: "/srv"}}}}
+			s.Deployment.Services = []api.Service{
+				{Name: "web", Volumes: []api.Volume{{Name: "uploads", Target: "/srv"}}},
+				{Name: "db", Image: "mysql:8.4", Volumes: []api.Volume{{Name: "tables", Target: "/var/lib/mysql"}}},
+			}
 			c.disk.Size = 20 * gib
 			controllertest.Record(&s, "worker-1").FullDisks = []api.FullDisk{c.disk}
 
