@@ -37,9 +37,11 @@ func (c fixedConfig) NodeGroup(ctx *pulumi.Context, args components.NodeGroupArg
 	return c.Cloud.NodeGroup(ctx, args)
 }
 
-// Network leaves out the rules that an upgrade adds: for the tunnel between instances, and for volume backups.
+// Network leaves out the rules that an upgrade adds: for the tunnel between instances, for volume backups, and for the ports that
+// Redis members announce.
 func (c fixedConfig) Network(ctx *pulumi.Context, args components.NetworkArgs) (components.Network, error) {
-	isNew := func(r components.Rule) bool { return r.First == api.TunnelPort || r.First == api.VolumeBackupsPort }
+	added := []int{api.TunnelPort, api.VolumeBackupsPort, api.RedisMemberPorts(1).First}
+	isNew := func(r components.Rule) bool { return slices.Contains(added, r.First) }
 	args.Rules = slices.DeleteFunc(slices.Clone(args.Rules), isNew)
 	return c.Cloud.Network(ctx, args)
 }
