@@ -62,10 +62,11 @@ var changes = []change{
 	{name: "etcd-image-on-main-2", images: newEtcd, replaces: []string{"main-2"}, on: []string{stacks.ProviderDigitalOcean}},
 	{name: "redis-image", images: func(set *images.Set) { set.Services[3].Ref = "localhost/devctl/redis:ba9876543210" }, on: onClouds},
 	{name: "packages", packages: images.Packages{
-		{Image: images.Common, Name: "glibc", Old: "2.36-9+deb12u14", New: "2.36-9+deb12u15"},
-		{Image: images.Common, Name: "openssl", Old: "3.0.20-1~deb12u2", New: "3.0.22-1~deb12u2"},
-		{Image: images.Common, Name: "zlib", New: "1:1.2.13.dfsg-1"},
-		{Image: "redis", Name: "redis", Old: "5:7.0.15-1~deb12u7", New: "5:7.0.15-1~deb12u10"},
+		{Image: images.Common, Name: "redis", Old: "5:7.0.15-1~deb12u7", New: "5:7.0.15-1~deb12u10"},
+		{Image: "trixie:all", Name: "glibc", Old: "2.41-12", New: "2.41-12+deb13u1"},
+		{Image: "trixie:all", Name: "openssl", Old: "3.5.1-1", New: "3.5.4-1~deb13u1"},
+		{Image: "trixie:all", Name: "zlib", New: "1:1.3.dfsg+really1.3.1-1"},
+		{Image: "trixie:haproxy", Name: "haproxy", Old: "3.0.11-1", New: "3.0.11-1+deb13u1"},
 	}},
 	{name: "network", spec: [2]string{"cidr: 10.10.0.0/20", "cidr: 10.11.0.0/20"}},
 	{name: "redis-password", secret: "Imported-correct-horse-battery"},
@@ -162,7 +163,8 @@ func previewGolden(t *testing.T, provider, text, base string, c change) {
 	}
 	if c.packages != nil {
 		w.Write("stacks/Pulumi."+provider+".packages", c.packages.String())
-		etcd := set.Etcd() // does not depend on packages
+		etcd := set.Etcd()                      // does not depend on packages
+		set.Services[3].Suite = images.Bookworm // Redis
 		set = set.With(c.packages)
 		set.Services[0].Ref = etcd
 	}

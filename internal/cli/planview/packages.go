@@ -19,7 +19,7 @@ func (p Plan) packageLines() []string {
 		last = changed.Image
 		title := changed.Image + " image: "
 		if changed.Image == images.Common {
-			title = "all images: "
+			title = "all images on " + images.Bookworm + ": "
 		} else if suite, all := strings.CutSuffix(changed.Image, ":"+images.Common); all {
 			title = "all images on " + suite + ": "
 		}
