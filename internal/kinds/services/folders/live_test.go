@@ -14,7 +14,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/fstest"
 
 	"devctl/api"
 	"devctl/images"
@@ -31,11 +30,8 @@ import (
 // syncthingOfImage returns the program that stacks run. Debian 12 has one that cannot copy owners.
 func syncthingOfImage(t *testing.T) string {
 	t.Helper()
-	set, err := images.Load(fstest.MapFS{"etcd": {}, "etcdctl": {}, images.DaemonBinary: {}}, nil)
+	built, err := images.Standalone(images.Extra{Name: image, Sources: sources}, nil)
 	must(t, err)
-	set, err = set.Including([]images.Extra{{Name: image, Sources: sources}}, nil)
-	must(t, err)
-	built := set.Services[slices.IndexFunc(set.Services, func(i images.Image) bool { return i.Name == image })]
 	docker, err := localcloud.Connect()
 	must(t, err)
 	must(t, docker.BuildImages(t.Context(), *built.Base, []images.Image{built}, func(line string) { t.Log(line) }))
