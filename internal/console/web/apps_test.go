@@ -26,7 +26,7 @@ func startsWithApps(t *testing.T, b *browser.Browser) {
 	s.addInstances("web", "worker-3")
 	v := open(t, b, s, api.Viewer, desktop)
 
-	inOrder := []string{"Release #2", "4f9c2e1a", "by ci", "https://shop.example.com", "Last success 1 h ago", "PostgreSQL 15", "Zone a"}
+	inOrder := []string{"Release #2", "4f9c2e1a", "by ci", "https://shop.example.com", "Last success 1 h ago", "PostgreSQL 17", "Zone a"}
 	rest := v.Shows(inOrder...)
 	for _, text := range inOrder {
 		var found bool

@@ -97,7 +97,7 @@ func (s *stack) addData(at time.Time) {
 	s.redis = []api.RedisServerStatus{{RedisServer: cache, State: api.ServerRunning, Node: "worker-1"}}
 	s.addInstances(cache.Service(), "worker-1")
 	s.status.Postgres = []api.PostgresServer{{
-		Name: "orders", Port: 32000, Version: 15, Memory: 512 * mib, Created: at, Replicas: 1,
+		Name: "orders", Port: 32000, Version: 17, Memory: 512 * mib, Created: at, Replicas: 1,
 		Copies: []api.PostgresCopy{{Node: "worker-1", State: api.CopyPrimary}, {Node: "worker-2", State: api.CopyReplica}},
 	}}
 	s.addInstances(s.status.Postgres[0].Service(), "worker-1", "worker-2")
