@@ -216,6 +216,7 @@ func (r *rig) flush() wal.Point {
 func (r *rig) wantRows(req Restore, data io.Reader, want string) {
 	r.Helper()
 	req.Name, req.Replace = r.server().Name, r.server().Archive
+	req.NoBackup = true // the rig has no leader that could close the server and save it
 	if err := r.k.restore(r.Context(), req, data); err != nil {
 		r.Fatal(err)
 	}
@@ -263,11 +264,12 @@ func TestRealServer(t *testing.T) {
 	})
 
 	t.Log("refused requests change nothing")
-	live := r.server()
+	live, foreign := r.server(), end
+	foreign.KeyID = "0123abcd"
 	for want, req := range map[string]Restore{
 		"never replaces data": {Name: live.Name, From: end},
 		"do not contain":      {Name: live.Name, Replace: live.Archive, From: at(end, end.Time.Add(time.Hour)).From},
-		"with the key":        {Name: live.Name, Replace: live.Archive, From: end, Key: "another"},
+		"with the key":        {Name: live.Name, Replace: live.Archive, From: foreign, Key: "another"},
 	} {
 		if err := r.k.restore(t.Context(), req, nil); err == nil || !strings.Contains(err.Error(), want) || r.server().Archive != live.Archive {
 			t.Errorf("got %v and archive %s, want %q", err, r.server().Archive, want)
