@@ -42,3 +42,18 @@ func (s *guestShop) runOutOfMemory() {
 	s.Check(wantText(s.Sh(s.server, findPostgres), nil, before))
 	s.Check(s.sql("DROP TABLE ballast"))
 }
+
+// growRedis gives a running Redis server more memory, and then a value that its old limit had no room for.
+func (s *guestShop) growRedis() {
+	const findRedis = "pgrep --oldest --exact redis-server"
+	s.must("redis", "create", "cache", "--timeout", emulatedWait.String())
+	s.waitHealthy()
+	before := s.Sh(s.server, findRedis)
+
+	s.must("redis", "update", "cache", "--memory", "256MiB", "--timeout", emulatedWait.String())
+	s.Devctl("-s", "prod", "redis", "send", "--to", "cache", "SETRANGE", "large", "150000000", "x")
+	s.Check(wantText(s.Sh(s.server, findRedis), nil, before))
+
+	s.Devctl("-s", "prod", "redis", "send", "--to", "cache", "DEL", "large")
+	s.must("redis", "delete", "cache")
+}

@@ -51,6 +51,7 @@ func TestKernelServer(t *testing.T) {
 			s.step("new-host", s.addHost),
 			s.step("health", s.breakHealthChecks),
 			s.step("out-of-memory", s.runOutOfMemory),
+			s.step("redis-memory", s.growRedis),
 			s.step("proxy", s.restartProxy),
 			s.step("logs", func() {
 				s.shipLogs()
