@@ -25,7 +25,7 @@ const module = "devctl"
 // below it.
 var reach = []struct{ from, never, why string }{
 	{"cmd/devctld", "github.com/pulumi/...", "the daemon runs on every node in 20 MB; it never provisions"},
-	{"cmd/devctld", "github.com/docker/...", "a node is a machine, not somebody's Docker host"},
+	{"cmd/devctld", "github.com/moby/moby/...", "a node is a machine, not somebody's Docker host"},
 	{"cmd/devctld", "github.com/spf13/...", "the daemon has a handful of fixed arguments"},
 	{"cmd/devctld", "github.com/coreos/butane/...", "Ignition is rendered before there is a node"},
 	{"cmd/devctld", "devctl/stacks", "a node gets a deployment, never the spec"},
@@ -90,7 +90,7 @@ var only = []struct {
 	{"devctl/components/digitalocean", []string{"internal/clouds/program"}, "it links the provider's SDK"},
 	{"devctl/internal/clouds/program", []string{"internal/cli", "cluster"}, "it links the providers' SDKs"},
 	{"devctl/internal/clouds/localcloud/...", []string{"internal/clouds/...", "internal/cli", "internal/ops/host", "cmd/..."}, "commands reach local machines through their driver"},
-	{"github.com/docker/...", []string{"internal/clouds/localcloud/...", "internal/image/docker"}, "Docker runs local machines and builds images"},
+	{"github.com/moby/moby/...", []string{"internal/clouds/localcloud/...", "internal/image/docker"}, "Docker runs local machines and builds images"},
 	{"go.etcd.io/...", []string{"internal/etcd/discovery/...", "internal/agent", "internal/controller/...", "internal/etcd/jsongateway", "internal/etcd/leased", "internal/etcd/etcdmember", "internal/etcd/snapshot/amend"}, "the rest goes through discovery or the controller's API"},
 	{"devctl/docs", []string{"internal/cli"}, "only devctl has the manual: a changed page must not replace machines, or repeat other tests"},
 	{"github.com/coreos/butane/...", []string{"ignition/..."}, "one place knows Butane"},
@@ -237,6 +237,20 @@ func TestOnly(t *testing.T) {
 					t.Errorf("%s imports %s, which is for %s alone: %s", name, imported, strings.Join(rule.by, ", "), rule.why)
 				}
 			}
+		}
+	}
+}
+
+// TestOnlyIsAboutSomething finds the rules that a renamed package or another library has left without effect.
+func TestOnlyIsAboutSomething(t *testing.T) {
+	t.Parallel()
+	var imports []string
+	for _, p := range packages(t) {
+		imports = append(imports, p.Imports...)
+	}
+	for _, rule := range only {
+		if !slices.ContainsFunc(imports, func(imported string) bool { return matches(rule.imported, imported) }) {
+			t.Errorf("the rule for %s is about a package that nothing imports", rule.imported)
 		}
 	}
 }
