@@ -7,12 +7,12 @@ import (
 
 	"devctl/api"
 	"devctl/images"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/postgres"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
+	"devctl/test/testimage"
 )
 
 // rewind lets a replica take over, and rewinds the old primary just after the new one has ended a segment. The
@@ -101,20 +101,8 @@ func TestMigrationEndsWithItsClient(t *testing.T) {
 
 // startContainer returns a container of PostgreSQL's image, in which no server runs yet.
 func startContainer(t *testing.T) string {
-	extra := images.Extra{Name: postgreshost.Image, Sources: postgreshost.Sources(nil)}
-	image, err := images.Standalone(extra, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cloud, err := localcloud.Connect()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cloud.Close()
-	if err := cloud.BuildImages(t.Context(), *image.Base, []images.Image{image}, func(string) {}); err != nil {
-		t.Fatal(err)
-	}
-	id := program.Must(t, "docker", "run", "--detach", "--init", "--network=none", "--entrypoint=sleep", image.Ref, "infinity")
+	image := testimage.Build(t, images.Extra{Name: postgreshost.Image, Sources: postgreshost.Sources(nil)})
+	id := program.Must(t, "docker", "run", "--detach", "--init", "--network=none", "--entrypoint=sleep", image, "infinity")
 	id = strings.TrimSpace(id)
 	t.Cleanup(func() { program.Must(t, "docker", "rm", "--force", id) })
 	return id

@@ -9,34 +9,22 @@ import (
 	"testing"
 
 	"devctl/images"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/postgres/dump"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
+	"devctl/test/testimage"
 )
 
 // startServer returns a container with some extensions. Like those of devctl 0.2, its templates lack the locales.
 func startServer(t *testing.T, extensions ...string) (container string) {
-	sources := postgreshost.Sources(extensions)
-	image, err := images.Standalone(images.Extra{Name: postgreshost.Image, Sources: sources}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cloud, err := localcloud.Connect()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cloud.Close()
-	if err := cloud.BuildImages(t.Context(), *image.Base, []images.Image{image}, func(string) {}); err != nil {
-		t.Fatal(err)
-	}
+	image := testimage.Build(t, images.Extra{Name: postgreshost.Image, Sources: postgreshost.Sources(extensions)})
 	const start = `initdb --no-sync --auth-host=scram-sha-256 --locale-provider=builtin --locale=C.UTF-8
 		echo "DELETE FROM pg_collation WHERE collname ~ '^(en_US|de_DE)'" | postgres --single template0
 		exec postgres --fsync=off --jit=off`
 	container = strings.TrimSpace(program.Must(t, "docker", "run", "--detach", "--network=none", "--env=PGDATA=/data/db",
-		"--entrypoint=sh", image.Ref, "-ec", start))
+		"--entrypoint=sh", image, "-ec", start))
 	t.Cleanup(func() { program.Must(t, "docker", "rm", "--force", container) })
 	poll.Until(t, "PostgreSQL runs", func() error {
 		_, err := program.Output("docker", "exec", container, "pg_isready")

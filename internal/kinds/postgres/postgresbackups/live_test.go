@@ -27,8 +27,6 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
 	"devctl/internal/clouds/aws/s3store/s3storetest"
-	"devctl/internal/clouds/localcloud"
-	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgreshost"
 	"devctl/internal/kinds/postgres/postgresservers"
@@ -36,6 +34,7 @@ import (
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
+	"devctl/test/testimage"
 )
 
 // rig is a leading controller and a node, with one real PostgreSQL in Docker. Only etcd and Patroni are missing.
@@ -85,14 +84,7 @@ func must[T any](value T, err error) T {
 
 func buildImage(t *testing.T) string {
 	wanted := postgreshost.Kind.Spec.Images(api.Deployment{Services: []api.Service{{Postgres: "wiki"}}})[0]
-	set := must(must(localcloudtest.Set()).Including([]images.Extra{{Name: wanted.Name, Sources: wanted.Sources}}, nil))
-	own := slices.DeleteFunc(set.Services, func(i images.Image) bool { return i.Name != wanted.Name })
-	cloud := must(localcloud.Connect())
-	defer cloud.Close()
-	if err := cloud.BuildImages(t.Context(), set.Base, own, func(string) {}); err != nil {
-		t.Fatal(err)
-	}
-	return own[0].Ref
+	return testimage.Build(t, images.Extra{Name: wanted.Name, Sources: wanted.Sources})
 }
 
 func newRig(t *testing.T) *rig { return newRigWith(t, backup.Dir(t.TempDir())) }

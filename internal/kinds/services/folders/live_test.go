@@ -18,24 +18,20 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/base/atomicfile"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/folders/syncthing"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
+	"devctl/test/testimage"
 	"devctl/units"
 )
 
 // syncthingOfImage returns the program that stacks run. Debian 12 has one that cannot copy owners.
 func syncthingOfImage(t *testing.T) string {
 	t.Helper()
-	built, err := images.Standalone(images.Extra{Name: image, Sources: sources}, nil)
-	must(t, err)
-	docker, err := localcloud.Connect()
-	must(t, err)
-	must(t, docker.BuildImages(t.Context(), *built.Base, []images.Image{built}, func(line string) { t.Log(line) }))
-	container, path := program.Must(t, "docker", "create", built.Ref, "true"), filepath.Join(t.TempDir(), "syncthing")
+	ref := testimage.Build(t, images.Extra{Name: image, Sources: sources})
+	container, path := program.Must(t, "docker", "create", ref, "true"), filepath.Join(t.TempDir(), "syncthing")
 	defer program.Must(t, "docker", "rm", container)
 	program.Must(t, "docker", "cp", container+":"+syncthing.Program, path)
 	return path

@@ -26,12 +26,11 @@ import (
 	"devctl/images"
 	"devctl/internal/backup"
 	"devctl/internal/clouds/aws/s3store/s3storetest"
-	"devctl/internal/clouds/localcloud"
-	"devctl/internal/clouds/localcloud/localcloudtest"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/test/poll"
 	"devctl/test/program"
 	"devctl/test/size"
+	"devctl/test/testimage"
 )
 
 // rig is a node with the real restic in Docker, and one service. Only systemd and the controller's relay are missing.
@@ -67,19 +66,6 @@ done
 exec docker "$@"
 `
 
-func buildImage(t *testing.T) string {
-	wanted := images.Extra{Name: image, Sources: sources}
-	set := must(must(localcloudtest.Set()).Including([]images.Extra{wanted}, nil))
-	own := slices.DeleteFunc(set.Services, func(i images.Image) bool { return i.Name != image })
-
-	cloud := must(localcloud.Connect())
-	defer cloud.Close()
-	if err := cloud.BuildImages(t.Context(), set.Base, own, func(string) {}); err != nil {
-		t.Fatal(err)
-	}
-	return own[0].Ref
-}
-
 // mountDisk returns an empty file system. Docker flushes its own after each container, which would hide the writes to
 // mapped memory that change no time.
 func mountDisk(t *testing.T) string {
@@ -99,7 +85,8 @@ func newRig(t *testing.T, volumes ...string) *rig {
 	r := &rig{T: t, volumes: volumes, place: backup.Dir(t.TempDir())}
 	r.onFlush, r.onStop, r.onContinue = func() {}, func() {}, func() {}
 	r.node = &node{
-		dir: mountDisk(t), locks: t.TempDir(), restic: restic{docker, buildImage(t)}, log: slog.New(slog.DiscardHandler),
+		dir: mountDisk(t), locks: t.TempDir(), log: slog.New(slog.DiscardHandler),
+		restic: restic{docker, testimage.Build(t, images.Extra{Name: image, Sources: sources})},
 		services: services{output: r.systemd, owedFile: filepath.Join(t.TempDir(), "owed")},
 	}
 	web := httptest.NewServer(r.node)
