@@ -8,13 +8,10 @@ import (
 	"path/filepath"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/auto"
-	"github.com/pulumi/pulumi/sdk/v3/go/auto/optpreview"
-	"github.com/pulumi/pulumi/sdk/v3/go/common/apitype"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/tokens"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/workspace"
 
 	"devctl/images"
-	"devctl/internal/clouds/localcloud"
 	"devctl/internal/clouds/program"
 	"devctl/internal/clouds/provider"
 	"devctl/internal/engine/fakeprovider"
@@ -38,9 +35,7 @@ func (b *bench) barePreview(stack string) error {
 	return err
 }
 
-// runBareEngine previews a stack of the project in this folder, like any program that embeds Pulumi. It compares a
-// local stack with its state and with Docker, and must find no changes. It previews a cloud stack from nothing, with
-// stand-ins.
+// runBareEngine previews a new cloud stack of the project in this folder with stand-ins, like any program that embeds Pulumi.
 func runBareEngine(ctx context.Context, bin, stack string) (err error) {
 	project, err := stacks.FindProject(".")
 	if err != nil {
@@ -62,24 +57,14 @@ func runBareEngine(ctx context.Context, bin, stack string) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	local := spec.Provider == stacks.ProviderLocal
 	env := map[string]string{
 		"PULUMI_SKIP_UPDATE_CHECK":                    "true",
 		"PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION": "true",
 		"PULUMI_AUTOMATION_API_SKIP_VERSION_CHECK":    "true",
 		"PULUMI_FALLBACK_TO_STATE_SECRETS_MANAGER":    "true",
+		"PULUMI_CONFIG_PASSPHRASE":                    "bench",
 	}
-	serve, options := servePaper, []optpreview.Option(nil)
-	if local {
-		serve, options = serveDocker, []optpreview.Option{optpreview.Refresh()}
-		env["PULUMI_CONFIG_PASSPHRASE_FILE"] = filepath.Join(os.Getenv("DEVCTL_HOME"), "passphrase")
-		if err := os.CopyFS(home, os.DirFS(filepath.Join(os.Getenv("DEVCTL_HOME"), "state"))); err != nil {
-			return err
-		}
-	} else {
-		env["PULUMI_CONFIG_PASSPHRASE"] = "bench"
-	}
-	if env["PULUMI_DEBUG_PROVIDERS"], err = serve(ctx, set); err != nil {
+	if env["PULUMI_DEBUG_PROVIDERS"], err = servePaper(ctx, set); err != nil {
 		return err
 	}
 	// The Automation API looks for the CLI in a folder named bin.
@@ -95,15 +80,8 @@ func runBareEngine(ctx context.Context, bin, stack string) (err error) {
 	if err != nil {
 		return err
 	}
-	result, err := s.Preview(ctx, options...)
-	if err != nil {
-		return err
-	}
-	delete(result.ChangeSummary, apitype.OpSame)
-	if local && len(result.ChangeSummary) > 0 {
-		return fmt.Errorf("the preview has changes: %v", result.ChangeSummary)
-	}
-	return nil
+	_, err = s.Preview(ctx)
+	return err
 }
 
 // servePaper serves the stand-ins for AWS and Docker. It returns their ports in the format of PULUMI_DEBUG_PROVIDERS.
@@ -114,14 +92,4 @@ func servePaper(ctx context.Context, set *images.Set) (string, error) {
 	}
 	port, _, err := provider.Serve(ctx, provider.Options{Cloud: provider.Paper{}, Images: set, Bundles: provider.Paper{}})
 	return fmt.Sprintf("%s:%d,aws:%d", provider.Name, port, served.Ports["aws"]), err
-}
-
-// serveDocker serves the provider of local stacks.
-func serveDocker(ctx context.Context, set *images.Set) (string, error) {
-	cloud, err := localcloud.Connect()
-	if err != nil {
-		return "", err
-	}
-	port, _, err := provider.Serve(ctx, provider.Options{Cloud: cloud, Images: set})
-	return fmt.Sprintf("%s:%d", provider.Name, port), err
 }

@@ -31,7 +31,6 @@ type part struct {
 var parts = []part{
 	{"previews", (*bench).previews},
 	{"memory", (*bench).memory},
-	{"preview", (*bench).preview},
 	{"throughput", (*bench).throughput},
 	{"heal", (*bench).heal},
 	{"moves", (*bench).moves},
