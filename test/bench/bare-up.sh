@@ -29,7 +29,7 @@ start() {
 		--security-opt systempaths=unconfined --cgroupns private --tmpfs /run --tmpfs /tmp \
 		--volume /var/lib/containers --volume "$artifacts:/usr/lib/devctl:ro" --env container=docker \
 		--entrypoint /lib/systemd/systemd "$image" >/dev/null
-	docker exec "$stack-$1" systemctl is-system-running --wait >/dev/null || true
+	docker exec "$stack-$1" sh -c 'until [ -S /run/systemd/private ]; do sleep 0.02; done; systemctl is-system-running --wait' >/dev/null || true
 }
 pids=()
 for ((i = 1; i <= mains; i++)); do start "main-$i" "$((10 + i))" & pids+=($!); done

@@ -32,7 +32,6 @@ type bench struct {
 	images *images.Set
 	stood  bool // the stack is up
 	gone   bool // nothing was created since the last destroy
-	built  bool // the images for its nodes exist
 
 	requested int // number of Redis servers so far
 }
@@ -103,18 +102,8 @@ func (b *bench) stand() error {
 	}
 	progress("starting the stack")
 	_, err := b.devctl("up", "--yes")
-	b.stood, b.built = err == nil, err == nil
+	b.stood = err == nil
 	return err
-}
-
-// fromNothing removes the stack. It keeps the images, which the next stack needs.
-func (b *bench) fromNothing() error {
-	if !b.built {
-		if err := b.stand(); err != nil {
-			return err
-		}
-	}
-	return b.destroy()
 }
 
 // destroy removes the stack. It waits neither for a last backup nor for the archive of PostgreSQL.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -25,19 +26,31 @@ func (b *bench) up() (section, error) {
 			"certificates, etcd, load balancer or state. %d turns.", runs),
 		head: []string{"nodes", "devctl up", "bare script", "ratio", "bound", ""},
 	}
-	if err := b.fromNothing(); err != nil {
+	store, err := b.fillStore()
+	if err != nil {
 		return s, err
 	}
-	ratio, row, err := b.upAgainstBare()
+	ratio, row, err := b.upAgainstBare(store)
 	s.rows = [][]string{append(row, atMost(ratio, maxUp)...)}
 	return s, err
 }
 
-// upAgainstBare returns the ratio to the bare script, and the first cells of its row.
-func (b *bench) upAgainstBare() (ratio float64, row []string, err error) {
-	if err := b.spec(); err != nil {
-		return 0, nil, err
+// fillStore creates the stack and removes it again. It returns the Docker volume that keeps the images of its nodes.
+func (b *bench) fillStore() (string, error) {
+	if err := errors.Join(b.destroy(), b.spec()); err != nil {
+		return "", err
 	}
+	if err := b.stand(); err != nil {
+		return "", err
+	}
+
+	const mounted = `{{range .Mounts}}{{if eq .Destination "/usr/lib/devctl"}}{{.Name}}{{end}}{{end}}`
+	store, err := b.command("docker", "inspect", "--format", mounted, container("data-1"))
+	return store, errors.Join(err, b.destroy())
+}
+
+// upAgainstBare returns the ratio to the bare script, and the first cells of its row.
+func (b *bench) upAgainstBare(store string) (ratio float64, row []string, err error) {
 	ours := func() (time.Duration, error) {
 		took, err := timed(func() error { _, err := b.devctl("up", "--yes"); return err })()
 		if err != nil {
@@ -47,7 +60,7 @@ func (b *bench) upAgainstBare() (ratio float64, row []string, err error) {
 		return took, b.destroy()
 	}
 	bare := func() (time.Duration, error) {
-		took, err := timed(func() error { return b.bareUp(shipped) })()
+		took, err := timed(func() error { return b.bareUp(shipped, store) })()
 		if err != nil {
 			return 0, err
 		}
@@ -62,8 +75,8 @@ func (b *bench) upAgainstBare() (ratio float64, row []string, err error) {
 	return median(each), []string{strconv.Itoa(shipped.nodes()), seconds(median(all[0])), seconds(median(all[1])), spread(each)}, nil
 }
 
-func (b *bench) bareUp(n size) error {
-	return b.bareScript("up", b.images.Node.Ref, b.images.Store, b.images.Deployed().Redis, barePrefix,
+func (b *bench) bareUp(n size, store string) error {
+	return b.bareScript("up", b.images.Node.Ref, store, b.images.Deployed().Redis, barePrefix,
 		strconv.Itoa(n.mains), strconv.Itoa(n.workers), strconv.Itoa(n.data), strconv.Itoa(n.shards))
 }
 
