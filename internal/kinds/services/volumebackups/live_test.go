@@ -86,7 +86,7 @@ func newRig(t *testing.T, volumes ...string) *rig {
 	r.onFlush, r.onStop, r.onContinue = func() {}, func() {}, func() {}
 	r.node = &node{
 		dir: mountDisk(t), locks: t.TempDir(), log: slog.New(slog.DiscardHandler),
-		restic: restic{docker, testimage.Build(t, images.Extra{Name: image, Sources: sources})},
+		restic:   restic{docker, testimage.Build(t, images.Extra{Name: image, Sources: sources})},
 		services: services{output: r.systemd, owedFile: filepath.Join(t.TempDir(), "owed")},
 	}
 	web := httptest.NewServer(r.node)
