@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
-	"time"
 )
 
 const maxUp = 1.5
@@ -30,9 +29,16 @@ func (b *bench) up() (section, error) {
 	if err != nil {
 		return s, err
 	}
-	ratio, row, err := b.upAgainstBare(store)
-	s.rows = [][]string{append(row, atMost(ratio, maxUp)...)}
-	return s, err
+
+	ours := func() error { _, err := b.devctl("up", "--yes"); return err }
+	bare := func() error { return b.bareUp(shipped, store) }
+	all, err := turns(runs, b.measured("devctl up", ours, b.destroy), b.measured("bare script", bare, b.bareDown))
+	if err != nil {
+		return s, err
+	}
+
+	s.rows = [][]string{append([]string{strconv.Itoa(shipped.nodes())}, compared(all[0], all[1], maxUp)...)}
+	return s, nil
 }
 
 // fillStore creates the stack and removes it again. It returns the Docker volume that keeps the images of its nodes.
@@ -47,32 +53,6 @@ func (b *bench) fillStore() (string, error) {
 	const mounted = `{{range .Mounts}}{{if eq .Destination "/usr/lib/devctl"}}{{.Name}}{{end}}{{end}}`
 	store, err := b.command("docker", "inspect", "--format", mounted, container("data-1"))
 	return store, errors.Join(err, b.destroy())
-}
-
-// upAgainstBare returns the ratio to the bare script, and the first cells of its row.
-func (b *bench) upAgainstBare(store string) (ratio float64, row []string, err error) {
-	ours := func() (time.Duration, error) {
-		took, err := timed(func() error { _, err := b.devctl("up", "--yes"); return err })()
-		if err != nil {
-			return 0, err
-		}
-		progress("devctl up, %d nodes: %s", shipped.nodes(), seconds(took))
-		return took, b.destroy()
-	}
-	bare := func() (time.Duration, error) {
-		took, err := timed(func() error { return b.bareUp(shipped, store) })()
-		if err != nil {
-			return 0, err
-		}
-		progress("bare script, %d nodes: %s", shipped.nodes(), seconds(took))
-		return took, b.bareDown()
-	}
-	all, err := turns(runs, ours, bare)
-	if err != nil {
-		return 0, nil, err
-	}
-	each := ratios(all[0], all[1])
-	return median(each), []string{strconv.Itoa(shipped.nodes()), seconds(median(all[0])), seconds(median(all[1])), spread(each)}, nil
 }
 
 func (b *bench) bareUp(n size, store string) error {
