@@ -25,6 +25,7 @@ const module = "devctl"
 // below it.
 var reach = []struct{ from, never, why string }{
 	{"cmd/devctld", "github.com/pulumi/...", "the daemon runs on every node in 20 MB; it never provisions"},
+	{"cmd/devctld", "github.com/docker/...", "a node is a machine, not somebody's Docker host"},
 	{"cmd/devctld", "github.com/moby/moby/...", "a node is a machine, not somebody's Docker host"},
 	{"cmd/devctld", "github.com/spf13/...", "the daemon has a handful of fixed arguments"},
 	{"cmd/devctld", "github.com/coreos/butane/...", "Ignition is rendered before there is a node"},
