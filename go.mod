@@ -12,7 +12,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/autoscaling v1.84.10
 	github.com/aws/aws-sdk-go-v2/service/iam v1.72.10
 	github.com/aws/aws-sdk-go-v2/service/kms v1.66.7
-	github.com/aws/aws-sdk-go-v2/service/pricing v1.51.6
+	github.com/aws/aws-sdk-go-v2/service/pricing v1.53.6
 	github.com/aws/aws-sdk-go-v2/service/route53 v1.76.9
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.10
 	github.com/aws/aws-sdk-go-v2/service/servicequotas v1.43.12
