@@ -521,7 +521,7 @@ func TestLoaded(t *testing.T) {
 	}
 	first := configure(Listener{Service: "web", Address: "127.0.0.1", Port: 17031})
 	proxy := program.Start(t, program.HAProxy(t), "-W", "-f", file, "-S", sock+",mode,600")
-	if err := loaded(t.Context(), sock, first, drainTime); err != nil {
+	if err := loaded(t.Context(), sock, first, drainTime, ReloadTime); err != nil {
 		t.Fatal(err)
 	}
 	second := configure(Listener{Service: "web", Address: "127.0.0.1", Port: 17030})
@@ -530,17 +530,22 @@ func TestLoaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { open.Close() })
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := loaded(ended, sock, second, drainTime); err == nil {
-		t.Error("a configuration counts as loaded that HAProxy has not read")
+	if err := loaded(t.Context(), sock, second, drainTime, 0); !errors.Is(err, errOtherConfig) {
+		t.Errorf("for a configuration that HAProxy has not read: %v", err)
 	}
+
+	silent, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if err := loaded(silent, filepath.Join(dir, "reloading"), second, drainTime, 0); silent.Err() == nil || err == nil {
+		t.Errorf("a silent HAProxy gets another signal before the time limit, or counts as loaded: %v", err)
+	}
+
 	poll.Until(t, "HAProxy works with the second configuration", func() error {
 		if err := proxy.Process.Signal(syscall.SIGUSR2); err != nil { // it ignores this while it starts
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*drainTime)
 		defer cancel()
-		return loaded(ctx, sock, second, drainTime)
+		return loaded(ctx, sock, second, drainTime, ReloadTime)
 	})
 }

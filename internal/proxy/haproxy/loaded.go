@@ -17,23 +17,31 @@ const drainTime = 3 * time.Second
 // passOnTime is when an old worker has enabled its successor, see waiting.lua. Its idle connections then lead there.
 const passOnTime = 300 * time.Millisecond
 
+// ReloadTime is how long a proxy may answer from its old worker after the signal to reload. Then it has ignored the signal.
+const ReloadTime = 10 * time.Second
+
+var errOtherConfig = errors.New("its worker has another configuration")
+
 // Loaded waits until the proxy works with its latest configuration, and only with this one. After a reload, this takes
 // a moment: the old workers still lead to instances that are about to end.
+//
+// It fails if the proxy needs another signal. One that is silent needs none: it reads its file, and would start again.
 func (p Proxy) Loaded(ctx context.Context) error {
 	text, err := os.ReadFile(p.Config())
 	if err != nil {
 		return fmt.Errorf("read the proxy's configuration: %w", err)
 	}
 	if p == DatabaseProxy { // its connections last, and the other proxy's reload waits for this one
-		return loaded(ctx, p.Socket(), string(text), 0)
+		return loaded(ctx, p.Socket(), string(text), 0, ReloadTime)
 	}
-	return loaded(ctx, p.Socket(), string(text), drainTime)
+	return loaded(ctx, p.Socket(), string(text), drainTime, ReloadTime)
 }
 
 // loaded does the work of Loaded. sock is the socket of HAProxy's master process.
-func loaded(ctx context.Context, sock, config string, drain time.Duration) error {
+func loaded(ctx context.Context, sock, config string, drain, reload time.Duration) error {
 	want := ConfigID(config)
-	var since time.Time // the old workers accept no connections
+	unchanged := time.Now() // since then, each answer has named another configuration
+	var since time.Time     // the old workers accept no connections
 	for {
 		connected, err := switched(ctx, sock, want)
 		switch {
@@ -45,6 +53,13 @@ func loaded(ctx context.Context, sock, config string, drain time.Duration) error
 		if err == nil && drained(ctx, connected, time.Since(since), drain) {
 			return nil
 		}
+
+		if !errors.Is(err, errOtherConfig) {
+			unchanged = time.Now()
+		} else if time.Since(unchanged) >= reload {
+			return fmt.Errorf("HAProxy has not loaded its new configuration: %w", err)
+		}
+
 		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {
 			return errors.Join(fmt.Errorf("HAProxy has not loaded its new configuration: %w", context.Cause(ctx)), err)
 		}
@@ -71,7 +86,7 @@ func switched(ctx context.Context, sock, want string) (connected []worker, err e
 		return nil, err
 	}
 	if loadedID(info) != want {
-		return nil, errors.New("its worker has another configuration")
+		return nil, errOtherConfig
 	}
 
 	old, err := oldWorkers(ctx, sock)

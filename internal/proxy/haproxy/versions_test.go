@@ -236,7 +236,7 @@ func TestSlowVisitorsOutlastAReload(t *testing.T) {
 
 	front.listeners[0].Instances = []Instance{after.Instance}
 	front.reload(t, with(after))
-	if err := loaded(t.Context(), front.socket, front.configure(t, with(after)), time.Hour); err != nil {
+	if err := loaded(t.Context(), front.socket, front.configure(t, with(after)), time.Hour, ReloadTime); err != nil {
 		t.Fatal(err)
 	}
 	expect(3, "revoked", "200 v2-a")

@@ -471,7 +471,7 @@ func TestDatabasesChangeTheirProxy(t *testing.T) {
 	trusted := services.here.Replace(ServicesProxy.file(authoritiesFile))
 	write(t, conf, strings.ReplaceAll(files[0].Content, DatabaseProxy.file(authoritiesFile), trusted))
 	program.Start(t, program.HAProxy(t), "-W", "-db", "-f", conf, "-S", sock)
-	if err := loaded(t.Context(), sock, files[0].Content, drainTime); err != nil {
+	if err := loaded(t.Context(), sock, files[0].Content, drainTime, ReloadTime); err != nil {
 		t.Fatal(err)
 	}
 	services.listeners = nil

@@ -13,6 +13,7 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/routes"
 	"devctl/internal/kinds/web/externalbalancer"
+	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )
 
@@ -144,7 +145,7 @@ func endKeepAlives(ctx context.Context, c kind.Call) error {
 
 // awaitNextWorker waits for the end of a reload. Until then, HAProxy ignores the signal to stop.
 func awaitNextWorker(ctx context.Context, before string) {
-	ctx, cancel := context.WithTimeout(ctx, routes.LoadedTimeout)
+	ctx, cancel := context.WithTimeout(ctx, haproxy.ReloadTime)
 	defer cancel()
 	for range backoff.Ticks(ctx, 50*time.Millisecond) {
 		if now := routes.Worker(ctx); now != "" && now != before {

@@ -11,17 +11,17 @@ import (
 	"devctl/internal/proxy/haproxy"
 )
 
-// LoadedTimeout is the time in which a busy machine starts a proxy's new workers. After it, the proxy gets another signal.
-const LoadedTimeout = 10 * time.Second
+// silentTime is how long an overloaded machine may take to start a proxy's new worker. After it, the proxy gets another signal.
+const silentTime = 45 * time.Second
 
 // loadedCommand keeps a proxy's reload going until it has worked. If systemd gave up, the unit would look as if it had
 // the new routes, and the controllers would end instances that it still leads to.
 func loadedCommand(name, clients string, p haproxy.Proxy) kind.Command {
 	run := func(ctx context.Context, _ kind.Call) error {
-		if _, err := sd.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", time.Minute.Microseconds())); err != nil {
+		if _, err := sd.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", (2*silentTime).Microseconds())); err != nil {
 			return fmt.Errorf("ask systemd for more time: %w", err)
 		}
-		ctx, cancel := context.WithTimeout(ctx, LoadedTimeout)
+		ctx, cancel := context.WithTimeout(ctx, silentTime)
 		defer cancel()
 		return p.Loaded(ctx)
 	}
