@@ -18,6 +18,7 @@ func TestKernelARM(t *testing.T) {
 	lab.RunServers(t, func(l *lab.Servers) {
 		l.Patience = emulatedWait
 		s := &guestShop{shop: newShop(l)}
+		s.timeout = emulatedWait
 		l.RunSteps(pickSteps(t, "init,install", []lab.Step{
 			s.step("init", func() { s.initOnARM(built) }),
 			s.step("wrong-spec", s.refuseSpecForAMD64),
@@ -49,7 +50,7 @@ func (s *guestShop) refuseSpecForAMD64() {
 }
 
 func (s *guestShop) installOnARM() {
-	s.must("up", "--timeout", emulatedWait.String())
+	s.must("up")
 	s.checkOrders(s.server.IPv4)
 }
 

@@ -46,6 +46,7 @@ type shop struct {
 	managesDNS    bool
 	upgraded      bool
 	releaseNumber int
+	timeout       time.Duration // of up and deploy, unless they keep their default
 }
 
 func newShop(l *lab.Servers) *shop {
@@ -152,6 +153,9 @@ func (s *shop) setSecret(name, value string) {
 func (s *shop) run(args ...string) (string, error) {
 	if args[0] == "up" && lab.Holds() {
 		args = append(args, "--new-build")
+	}
+	if (args[0] == "up" || args[0] == "deploy") && s.timeout != 0 {
+		args = append(args, "--timeout", s.timeout.String())
 	}
 	return s.Follow(append(args, "-s", "prod")...)
 }
