@@ -13,7 +13,6 @@ import (
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/routes"
 	"devctl/internal/kinds/web/externalbalancer"
-	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )
 
@@ -145,7 +144,7 @@ func endKeepAlives(ctx context.Context, c kind.Call) error {
 
 // awaitNextWorker waits for the end of a reload. Until then, HAProxy ignores the signal to stop.
 func awaitNextWorker(ctx context.Context, before string) {
-	ctx, cancel := context.WithTimeout(ctx, haproxy.ReloadTime)
+	ctx, cancel := context.WithTimeout(ctx, routes.ReloadTime)
 	defer cancel()
 	for range backoff.Ticks(ctx, 50*time.Millisecond) {
 		if now := routes.Worker(ctx); now != "" && now != before {

@@ -11,6 +11,9 @@ import (
 	"devctl/internal/proxy/haproxy"
 )
 
+// ReloadTime is the time in which a busy machine starts a proxy's new worker.
+const ReloadTime = haproxy.ReloadTime
+
 // silentTime is how long an overloaded machine may take to start a proxy's new worker. After it, the proxy gets another signal.
 const silentTime = 45 * time.Second
 
