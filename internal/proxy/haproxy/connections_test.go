@@ -13,7 +13,7 @@ import (
 func TestConnectionsAtTheLimit(t *testing.T) {
 	t.Parallel()
 	site := siteWith(t, "web", "shop.test", "", func(http.ResponseWriter, *http.Request) {})
-	r := runFront(t, freePort(t), freePort(t), Front{Sites: []Site{site}})
+	r := runFront(t, freePort(), freePort(), Front{Sites: []Site{site}})
 	if open, limit, err := Connections(t.Context(), r.socket); err != nil || open != 0 || limit < 1000 {
 		t.Fatalf("without clients, it has %d of %d: %v", open, limit, err)
 	}

@@ -30,16 +30,14 @@ import (
 // reloadAgain reloads, and waits for the new process, although the configuration is the same.
 func (r *runningFront) reloadAgain(t *testing.T, f Front) {
 	t.Helper()
-	r.listeners = append(r.listeners, Listener{Service: fmt.Sprint("unused", len(r.listeners)), Address: "127.0.0.1", Port: freePort(t)})
+	r.listeners = append(r.listeners, Listener{Service: fmt.Sprint("unused", len(r.listeners)), Address: "127.0.0.1", Port: freePort()})
 	r.reload(t, f)
 }
 
-func freePort(t *testing.T) int {
-	t.Helper()
-	l := listenAt(t, "127.0.0.1:0")
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
-}
+var portsTaken atomic.Int32
+
+// freePort stays below the kernel's own range, where another connection could take the port before HAProxy binds it.
+func freePort() int { return 19000 + int(portsTaken.Add(1)) }
 
 func listenAt(t *testing.T, address string) net.Listener {
 	t.Helper()
