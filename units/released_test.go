@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// TestUpgradeKeepsUnits compares units with the hashes of their golden files in 0.8.0. With another text, an upgrade
-// restarts them in place, and a service with one instance fails requests. Only the units with a health check have
-// changed, because their checks stopped at a reload of systemd.
+// TestUpgradeKeepsUnits compares units with the hashes of their golden files in the last release. With another text,
+// an upgrade restarts them in place, and a service with one instance fails requests. Units with a health check do change.
 func TestUpgradeKeepsUnits(t *testing.T) {
 	t.Parallel()
 	all := rendered()

@@ -1,7 +1,7 @@
 name: shop
 description: A devctl cluster, and a database of your own in its VPC
 runtime: go
-devctlVersion: 0.9.0
+devctlVersion: 0.10.0
 plugins:
   providers:
     - name: devctl

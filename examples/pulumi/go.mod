@@ -3,7 +3,7 @@ module example.com/shop
 go 1.27.0
 
 // This line only serves the example inside devctl's repository. In a copy, name a version:
-//   replace devctl => HOST/OWNER/devctl v0.9.0
+//   replace devctl => HOST/OWNER/devctl v0.10.0
 replace devctl => ../..
 
 require (

@@ -22,7 +22,7 @@ import (
 
 const (
 	latestRelease = version.LastCommit
-	olderRelease  = "9f5c2a1e" // 0.7.0
+	olderRelease  = "520acbcf" // 0.8.0
 )
 
 // TestUpgrade creates a stack with the latest release, and lets this devctl replace all nodes under load. No request
