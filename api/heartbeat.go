@@ -23,6 +23,8 @@ type UnitStatus struct {
 	Adapted string `json:"adapted,omitempty"`
 	// Mounts is set if the unit has a volume. Only its node knows that after the assignment is gone.
 	Mounts bool `json:"mounts,omitempty"`
+	// Setup is set for an instance with a Setup.
+	Setup SetupStatus `json:"setup,omitzero"`
 }
 
 // Values of UnitStatus.Sub that agents add to those of systemd, for instances that run.
@@ -97,8 +99,6 @@ type NodeRecord struct {
 	OutOfMemory []MemoryKills `json:"outOfMemory,omitempty"`
 	// StopKills are the services of which it has recently killed an instance at the end of its grace period.
 	StopKills []StopKill `json:"stopKills,omitempty"`
-	// FirstStarts are those of its volumes that a database has not finished filling.
-	FirstStarts []FirstStart `json:"firstStarts,omitempty"`
 	// StalledChecks are the units of some instances whose health check is overdue, and gives no result.
 	StalledChecks []string `json:"stalledChecks,omitempty"`
 	// Repairs are what the node has recently repaired by itself, the oldest first.

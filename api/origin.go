@@ -13,6 +13,8 @@ type Origin struct {
 	// Check is the HEALTHCHECK of the image, if the service uses it.
 	Check    *HealthCheck `json:"check,omitempty"`
 	CheckOff bool         `json:"checkOff,omitempty"` // the Compose file turns it off
+	// Database is set if the service has a volume, and its image a well-known database. The controllers read it too.
+	Database *DatabaseImage `json:"database,omitempty"`
 }
 
 // Pin is the image that a name such as postgres:17 stands for on a stack.

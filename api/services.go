@@ -251,6 +251,8 @@ type Instance struct {
 	Singleton bool `json:"singleton,omitempty"`
 	// SecretTexts are those of the service. Its node leaves them out of its reports.
 	SecretTexts []string `json:"secretTexts,omitempty"`
+	// Setup is set for a database that fills an empty volume from scripts.
+	Setup *Setup `json:"setup,omitempty"`
 	// Retiring is set if its successor has taken over. It only serves the files of the pages that it has sent.
 	Retiring bool `json:"retiring,omitempty"`
 	// Run is the number of the run, for a service that does not run all the time. Nobody connects to it.

@@ -63,6 +63,8 @@ func Summarize(units []UnitStatus, assigned map[string]Assignment, revision int6
 		case u.instance() && !wanted && assigned != nil && len(leaving) < maxLeaving:
 			u.Message = ""
 			leaving = append(leaving, u)
+		case u.Setup != SetupStatus{} && wanted:
+			listed = append(listed, u)
 		case !covered(u), u.Ready() && (!wanted || asAssigned):
 		case u.Message != "" && len(listed)-others < maxExplained:
 			listed = append(listed, u)

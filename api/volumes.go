@@ -20,8 +20,6 @@ type Volume struct {
 	Part int `json:"part,omitempty"`
 	// Refill means that the volume gets the changes of the image's files at Target. It is only set for a unit.
 	Refill bool `json:"-"`
-	// Scripted means that a database only runs its init scripts if the volume is empty. It is only set for a unit.
-	Scripted bool `json:"-"`
 }
 
 // MaxVolumeName is the length of the longest name that users can give to a volume. It is also the name of a directory,

@@ -99,6 +99,12 @@ type Stored struct {
 	Volumes    []string // as in an api.Pin
 }
 
+// Process is what an image runs, unless a service says otherwise.
+type Process struct {
+	Entrypoint, Command []string
+	Environment         []string // NAME=VALUE
+}
+
 // AtDigest returns the name of an image with a digest instead of its tag.
 func AtDigest(name, digest string) string {
 	name, _, _ = strings.Cut(name, "@")

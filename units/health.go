@@ -16,6 +16,8 @@ type Health struct {
 	api.HealthCheck
 	HasPorts   bool `json:"hasPorts"`
 	HasVolumes bool `json:"hasVolumes"`
+	// Servers are those of the instance's api.Setup.
+	Servers []string `json:"servers,omitempty"`
 }
 
 // The agent replaces placeholders such as ${secret:NAME} in all files, but a command must arrive as it is. The masks of secrets
@@ -25,13 +27,16 @@ var (
 	showPlaceholders = strings.NewReplacer("%%", "%", "%{", "{").Replace
 )
 
-// HealthFiles returns the HealthFile of a unit, if its service has a health check.
-func HealthFiles(s api.Service, unit string) []api.File {
+// HealthFiles returns the HealthFile of a unit, if its service has a health check. setup may be nil.
+func HealthFiles(s api.Service, setup *api.Setup, unit string) []api.File {
 	if s.Health == nil {
 		return nil
 	}
 
 	health := Health{HealthCheck: *s.Health, HasPorts: len(s.Ports) > 0, HasVolumes: len(s.Volumes) > 0}
+	if setup != nil {
+		health.Servers = setup.Servers
+	}
 	text, _ := json.Marshal(health) // it is plain data
 	return []api.File{{Path: Config(unit, HealthFile), Mode: 0o400, Content: hidePlaceholders(string(text)) + "\n"}}
 }

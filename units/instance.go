@@ -161,7 +161,7 @@ func publishOptions(address string, reach api.Instance) (options, nodePorts []st
 
 // prepareInstance returns the command that prepares the volumes, the ports and the firewall for an instance.
 func prepareInstance(s api.Service, unit string, nodePorts []string) Command {
-	script := literal(prepareVolumes(s) + guardVolumes(s, unit))
+	script := literal(prepareVolumes(s))
 	if s.Singleton && script != "" {
 		script = extendLimit + script
 	}

@@ -66,28 +66,12 @@ func prepareVolumes(s api.Service) string {
 }
 
 // refill returns the part of a script that brings the changes of a service's image into a volume.
-//
-// During an upgrade, the unit also starts on nodes of 0.8.0. Their devctld does not know the subcommand, and exits with 2.
 func refill(s api.Service, v api.Volume) string {
-	const script = "%[1]s refill-volume %[2]s %[3]s %[4]s %[5]t || " +
-		"{ [ $? = 2 ] && mkdir -p %[6]s && { [ -e %[7]s ] || echo %[3]s >%[7]s; }; } || exit 1; "
-	first := FirstImageFile(v.Name)
-	return fmt.Sprintf(script, api.Daemon, v.Name, s.Image, url.QueryEscape(v.Target), s.StartFirst, path.Dir(first), first)
+	const script = "%s refill-volume %s %s %s %t || exit 1; "
+	return fmt.Sprintf(script, api.Daemon, v.Name, s.Image, url.QueryEscape(v.Target), s.StartFirst)
 }
 
-// guardVolumes returns the part of a script that refuses the volumes that a first start has left half filled.
-//
-// The devctld of 0.8.0 does not know the subcommand, and exits with 2.
-func guardVolumes(s api.Service, unit string) (script string) {
-	for _, v := range s.Volumes {
-		if v.Scripted {
-			script += fmt.Sprintf("%s guard-volume %s %s || [ $? = 2 ] || exit 1; ", api.Daemon, unit, v.Name)
-		}
-	}
-	return script
-}
-
-// FirstImageFile names the image with which a volume was used before its node could refill it.
+// FirstImageFile names the image with which a volume was used before its node could refill it. Nodes of 0.8.0 wrote it.
 func FirstImageFile(volume string) string { return path.Join(api.VolumesDir, volume, "first-image") }
 
 // CopyPath returns where a node has a part of the image of api.Copies. Without a part, it returns the folder with all of them.

@@ -18,7 +18,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent/disks"
-	"devctl/internal/agent/firststart"
 	"devctl/internal/agent/oldlogs"
 	"devctl/internal/agent/oomwatch"
 	"devctl/internal/agent/readiness"
@@ -162,10 +161,6 @@ func (a *agent) runParts(ctx context.Context, owned map[string]applied, certific
 	}
 	g.Go(func() error { return oldlogs.OfNode.Keep(ctx, a.Log) })
 	g.Go(func() error { return oomwatch.OnNode(a.board.desiredOrApplied, a.board.reporter(), a.Log).Run(ctx) })
-	firstStarts := firststart.Watch{
-		Volumes: firststart.OfNode, Listeners: readiness.Machine{}.Listeners, Report: a.board.reporter(), Log: a.Log,
-	}
-	g.Go(func() error { return firstStarts.Run(ctx) })
 	// Each heartbeat reads them, so the one that ends a deployment has its kills.
 	a.board.reporter()(kind.Report{Fill: func(r *api.NodeRecord) { r.StopKills = stopkills.OfNode.Recent(time.Now()) }})
 	diskWatch := disks.OfNode(a.Platform, a.systemd.startDaemon, a.board.reporter(), a.Log)

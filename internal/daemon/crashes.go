@@ -28,8 +28,7 @@ type programEnd struct {
 	kills                cgroups.Kills
 	memoryLimit          uint64 // math.MaxUint64 if it has none
 	timeLimit            time.Duration
-	failedChecks         int  // in a row, if its health check has killed it
-	refused              bool // it did not start, because its volume is half filled
+	failedChecks         int // in a row, if its health check has killed it
 }
 
 func endOf(unit string, ran time.Duration, get getter, properties map[string]any) programEnd {
@@ -85,11 +84,9 @@ func noteEnd(end programEnd, ofService bool) (err error) {
 	}
 	err = errors.Join(err, unitlog.Note(end.unit, instance+" "+end.cause()))
 
-	switch last := readiness.OfNode.Crash(end.unit); {
+	switch {
 	case !ofService:
 		return err
-	case end.refused && last.Count > 0: // only the log of the first start says what went wrong
-		return errors.Join(err, readiness.OfNode.Add(end.unit, last.Attempt, last.Cause))
 	case end.planned():
 		return errors.Join(err, readiness.OfNode.Forget(end.unit))
 	}

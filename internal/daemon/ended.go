@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"devctl/api"
-	"devctl/internal/agent/firststart"
 	"devctl/internal/agent/healthcheck"
 	"devctl/internal/agent/readiness"
 	"devctl/internal/base/child"
@@ -45,10 +44,6 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 		return nil
 	}
 	failedChecks := healthcheck.OfNode.End(unit)
-	refused, err := firststart.OfNode.End(unit, get("EXIT_CODE") == "exited" && get("EXIT_STATUS") == "0", time.Now())
-	if err != nil {
-		log.Warn("cannot note the end of a first start", "error", err)
-	}
 
 	ctx, cancel := context.WithTimeout(ctx, endedTimeout)
 	defer cancel()
@@ -81,7 +76,6 @@ func ended(ctx context.Context, unit string, get getter, log *slog.Logger) error
 	ofService := units.IsFromCompose(unit) || units.IsRun(unit)
 	end := endOf(unit, ran, get, properties)
 	end.failedChecks = failedChecks
-	end.refused = refused
 	if err := noteEnd(end, ofService); err != nil {
 		log.Warn("cannot note why the program has ended", "error", err)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent/execd"
-	"devctl/internal/agent/firststart"
 	"devctl/internal/agent/healthcheck"
 	"devctl/internal/agent/sshd"
 	"devctl/internal/base/lists"
@@ -18,7 +17,7 @@ import (
 
 // unitCommands returns the commands that the units of all kinds of services run.
 func unitCommands() []kind.Command {
-	all := append(slices.Clone(copyCommands), sshd.Command, execd.Command, firststart.Command)
+	all := append(slices.Clone(copyCommands), sshd.Command, execd.Command)
 	all = append(all, healthcheck.Commands...)
 	for _, k := range kinds.All {
 		all = append(all, k.Commands...)

@@ -53,7 +53,7 @@ var owners = []owner{
 		paths: "internal/ops/deploy internal/controller/deploy internal/kinds/services/environments internal/api/owner"},
 	{area: "services", tests: "Init Compose Services VolumeBackups", steps: "grow health", paths: "internal/agent/healthcheck"},
 	{area: "services", tests: "OwnDatabase", packages: "internal/controller",
-		paths: "internal/controller/databases internal/agent/firststart internal/agent/stopkills"},
+		paths: "internal/controller/databases internal/agent/stopkills"},
 	{area: "services", tests: "CI Environments",
 		paths: "internal/cli/cicmd internal/ops/workflows/... action.* test/runner"},
 	{area: "services", tests: "Compose Promotion", steps: "deploy",

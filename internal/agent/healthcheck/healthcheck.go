@@ -17,7 +17,7 @@ import (
 	"github.com/coreos/go-systemd/v22/journal"
 
 	"devctl/api"
-	"devctl/internal/agent/firststart"
+	"devctl/internal/agent/readiness"
 	"devctl/internal/base/child"
 	"devctl/internal/base/jsonfile"
 	"devctl/internal/kinds/kind"
@@ -56,8 +56,8 @@ type Node struct {
 	write func(unit, line string)
 	// stops reports whether a unit is no longer meant to run.
 	stops func(ctx context.Context, unit string) bool
-	// fills reports whether a unit is in the first start of a database.
-	fills func(unit string) bool
+	// fills reports whether a database with these server programs runs its init scripts.
+	fills func(unit string, servers []string) bool
 }
 
 // OfNode is the real node.
@@ -74,7 +74,9 @@ var OfNode = Node{
 		state, _ := child.Output(ctx, "systemctl", "show", "--property=ActiveState", "--value", unit) // without an answer, it should run
 		return strings.TrimSpace(state) == "deactivating"
 	},
-	fills: firststart.OfNode.Fills,
+	fills: func(unit string, servers []string) bool {
+		return readiness.StageOf(readiness.Machine{}, unit, servers) == readiness.TemporaryServer
+	},
 }
 
 // record is what the checks of one container have found.

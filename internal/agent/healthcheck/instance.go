@@ -59,7 +59,7 @@ func (i *instance) note(ctx context.Context, found result, counts bool) error {
 	// A program that is asked to stop may fail its check, and still needs its grace period.
 	// A database may pass it once through its socket, and still load a dump.
 	failing := counts && r.Failures >= i.health.Retries && found.outcome != paused
-	r.Killed = failing && !i.node.stops(ctx, i.unit) && !i.node.fills(i.unit)
+	r.Killed = failing && !i.node.stops(ctx, i.unit) && !i.node.fills(i.unit, i.health.Servers)
 	if err := jsonfile.Write(i.node.recordFile(i.unit), r); err != nil {
 		return fmt.Errorf("store its result: %w", err)
 	}

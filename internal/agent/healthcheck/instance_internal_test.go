@@ -50,9 +50,9 @@ func newNode(t *testing.T, s api.Service) *lab {
 		systemd:  l.dir,
 		write:    func(_, line string) { l.log = append(l.log, line) },
 		stops:    func(context.Context, string) bool { return l.stopping },
-		fills:    func(string) bool { return l.filling },
+		fills:    func(string, []string) bool { return l.filling },
 	}
-	l.write(filepath.Join(unit, units.HealthFile), units.HealthFiles(s, unit)[0].Content)
+	l.write(filepath.Join(unit, units.HealthFile), units.HealthFiles(s, nil, unit)[0].Content)
 	return l
 }
 
@@ -145,7 +145,7 @@ func TestCheckIsLikeTheProgram(t *testing.T) {
 	t.Parallel()
 	s := service(1)
 	s.Health.Command = []string{"sh", "-c", "a; test ${secret:other} = 100%{"}
-	if content := units.HealthFiles(s, unit)[0].Content; strings.Contains(content, "${") {
+	if content := units.HealthFiles(s, nil, unit)[0].Content; strings.Contains(content, "${") {
 		t.Errorf("the agent would fill a secret into %s", content)
 	}
 

@@ -4,16 +4,23 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
+	"maps"
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/agent/usage"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/liveness"
 	"devctl/internal/base/sockets"
+	"devctl/units"
 )
 
 // Machine is the real Node.
@@ -41,19 +48,60 @@ func (m Machine) Connects(port int) bool {
 	return true
 }
 
-// Listeners implements Node.
-func (Machine) Listeners(unit string) (all []Listener, known bool) {
+// processesIn returns the directories in /proc of the processes in a unit's container.
+func processesIn(unit string) (dirs []string) {
 	ours, err := os.Stat("/proc/self/net/tcp")
 	if err != nil {
-		return nil, false
+		return nil
 	}
 	for _, id := range usage.Processes(os.DirFS("/"), unit) {
 		theirs, err := os.Stat("/proc/" + id + "/net/tcp")
 		if err == nil && !os.SameFile(ours, theirs) { // podman's own processes are in the node's network
-			return listenersOf("/proc/" + id)
+			dirs = append(dirs, "/proc/"+id)
 		}
 	}
+	return dirs
+}
+
+// Listeners implements Containers.
+func (Machine) Listeners(unit string) (all []Listener, known bool) {
+	if dirs := processesIn(unit); len(dirs) > 0 {
+		return listenersOf(dirs[0])
+	}
 	return nil, false
+}
+
+// maxProgramName is where the kernel cuts the name of a process.
+const maxProgramName = 15
+
+// nameAndID finds the name of a process in its status, and its ID in the container.
+var nameAndID = regexp.MustCompile(`(?ms)\AName:\t([^\n]*)$.*^NSpid:[^\n]*\t(\d+)$`)
+
+// Programs implements Containers.
+func (Machine) Programs(unit string) []string { return programsOf(processesIn(unit)) }
+
+func programsOf(dirs []string) []string {
+	byID := map[int]string{}
+	for _, dir := range dirs {
+		status, _ := os.ReadFile(dir + "/status") // the process may have ended
+		if found := nameAndID.FindStringSubmatch(string(status)); found != nil {
+			id, _ := strconv.Atoi(found[2]) // it only has digits
+			byID[id] = found[1]
+		}
+	}
+	return lists.Map(slices.Sorted(maps.Keys(byID)), func(id int) string { return byID[id] })
+}
+
+// HasFiles implements Node. A volume that cannot be read counts as filled.
+func (Machine) HasFiles(volume string) (found bool) {
+	_ = filepath.WalkDir(units.VolumeFolder(volume), func(_ string, entry fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) || err == nil && entry.IsDir() {
+			return nil
+		}
+		found = true
+		return fs.SkipAll
+	})
+	return found
 }
 
 // listenersOf returns the listeners in the network of the process with this folder.

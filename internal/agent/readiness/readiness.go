@@ -37,8 +37,9 @@ const (
 type Node interface {
 	Crash(unit string) Crash
 	Forget(unit string) error
-	// Listeners returns those of the unit's container, if it finds the container.
-	Listeners(unit string) (all []Listener, known bool)
+	Containers
+	// HasFiles reports whether a volume has more than empty directories.
+	HasFiles(volume string) bool
 	// Connects reports whether a port of the node takes a connection.
 	Connects(port int) bool
 	// Status requests a page at a port of a node, as its visitors do. "" is this node. It returns 0 if no answer comes.
@@ -64,6 +65,7 @@ type Watcher struct {
 type watched struct {
 	boot
 	crashLog cachedLog
+	harmless string // the invocation of a crash that has left no files in the volumes of a database
 }
 
 // boot is what is known about the container that runs now.
@@ -78,6 +80,9 @@ type boot struct {
 	log       cachedLog
 	page      visits
 	served    bool // its front page has worked, or it does not speak HTTP
+
+	setUp      bool      // a database has run its init scripts
+	serverSeen time.Time // when a server of that database last ran
 }
 
 type cachedLog struct {
@@ -110,6 +115,9 @@ func (w *Watcher) Judge(ctx context.Context, a api.Assignment, u api.UnitStatus,
 		u = unit.withPorts(a, awaited, u, now)
 		u = w.withFrontPage(ctx, a, u, now)
 		u = w.withFirstAnswer(ctx, a, &unit.boot, u, now)
+	}
+	if a.Instance.Setup != nil {
+		u.Setup = w.setupOf(ctx, a, unit, started, now)
 	}
 
 	log := ""

@@ -19,7 +19,13 @@ type container struct {
 	Crashes
 	listeners []Listener
 	output    []string
+	programs  []string
+	filled    bool
 }
+
+func (c *container) Programs(string) []string { return slices.Clone(c.programs) }
+
+func (c *container) HasFiles(string) bool { return c.filled }
 
 func (c *container) Listeners(string) ([]Listener, bool) { return c.listeners, true }
 

@@ -108,7 +108,9 @@ func (*FakeImages) Resolve(ctx context.Context, image, login, architecture strin
 // ImageCheck finds no check.
 func (*FakeImages) ImageCheck(context.Context, string) (*api.HealthCheck, error) { return nil, nil }
 
-func (*FakeImages) ImageEntrypoint(context.Context, string) ([]string, error) { return nil, nil }
+func (*FakeImages) ImageProcess(context.Context, string) (images.Process, error) {
+	return images.Process{}, nil
+}
 
 func (f *FakeImages) ImagePorts(context.Context, string) ([]int, error) { return f.Exposed, nil }
 

@@ -28,7 +28,10 @@ allows one of them, until the service next gets a new instance. Deploy afterward
   new-password   you have set the new password in the database itself
   new-hostname   the data need not be found under the old hostname
   older-image    you have restored the files, or the older image can use them; a stopped service starts with it
-  no-backup      a new image may start without a backup`,
+  no-backup      a new image may start without a backup
+  new-major      the new image converts the files of another major version of PostgreSQL
+  new-directory  the server may use another data directory
+  first-start    the volume is complete, although its first start has not finished; this takes effect at once`,
 		Example: `  devctl service allow db new-password
   devctl service allow db older-image`,
 		Annotations: cmdutil.Needs(cmdutil.Controllers),
@@ -59,7 +62,11 @@ func runAllow(ctx context.Context, sess *session.Session, req api.AllowRequest) 
 			return err
 		}
 
-		sess.Say("Allowed %s for the next deployment of %s.", req.Change, req.Service)
+		if req.Change == api.FirstStart {
+			sess.Say("The first start of %s counts as finished.", req.Service)
+		} else {
+			sess.Say("Allowed %s for the next deployment of %s.", req.Change, req.Service)
+		}
 		return nil
 	})
 }

@@ -269,7 +269,7 @@ func TestEveryFieldOfAServiceShows(t *testing.T) {
 	s := api.Service{Name: "web"}
 	// No Compose file has these. The last two are derived from fields that show.
 	internal := strings.Fields(".Name .Origin .SecretTexts .Archive .Copies.Archive .Disk .Control .Files.Live .OfEnvironment .Order .Claims.Secrets")
-	internal = append(internal, ".Volumes.Refill", ".Folders.Refill", ".Volumes.Scripted", ".Folders.Scripted") // only units have them
+	internal = append(internal, ".Volumes.Refill", ".Folders.Refill") // only units have them
 	var visit func(path string, v reflect.Value)
 	visit = func(path string, v reflect.Value) {
 		if !v.CanSet() || slices.Contains(internal, path) {

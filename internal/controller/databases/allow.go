@@ -38,8 +38,7 @@ func (h API) postAllow(w http.ResponseWriter, r *http.Request, req api.AllowRequ
 	err := store.Change(r.Context(), h, discovery.DatabasesKey, func(all *state.Databases) {
 		for volume, d := range *all {
 			if d.Service == req.Service {
-				d.Allowed = lists.Union(d.Allowed, []api.DatabaseChange{req.Change})
-				(*all)[volume] = d
+				(*all)[volume] = Allow(d, req.Change)
 			}
 		}
 	})
@@ -49,4 +48,14 @@ func (h API) postAllow(w http.ResponseWriter, r *http.Request, req api.AllowRequ
 
 	h.Record(r, "%s allowed for %s", req.Change, req.Service)
 	return server.Reply(w, struct{}{})
+}
+
+// Allow returns a record after a user has allowed a change.
+func Allow(d state.Database, change api.DatabaseChange) state.Database {
+	if change == api.FirstStart {
+		d.FirstStarts = nil
+	} else {
+		d.Allowed = lists.Union(d.Allowed, []api.DatabaseChange{change})
+	}
+	return d
 }

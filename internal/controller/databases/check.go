@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -38,6 +40,12 @@ func (c Change) Check(ctx context.Context) error {
 			continue
 		}
 		if err := c.checkImage(d, server, serversOf(all, server.Service.Name)); err != nil {
+			return err
+		}
+		if err := c.checkMajor(d, server); err != nil {
+			return err
+		}
+		if err := c.checkDirectory(ctx, d, server); err != nil {
 			return err
 		}
 		if err := c.checkHostname(d, server); err != nil {
@@ -84,14 +92,15 @@ func (c Change) checkFirstStart(server kinds.DatabaseServer) error {
 	}
 
 	if volume, found := lists.Find(volumesOf(c.Before, server), c.Before.HalfFilled); found {
-		steps := "To begin again, " + beginAgain(c.Before, volume) + "."
+		const hint = "To begin again, %s.\nIf it has all that you need, run `%s`, and deploy again."
+		steps := fmt.Sprintf(hint, beginAgain(c.Before, volume), allowCommand(c.Before.Databases[server.Volume.Name], api.FirstStart))
 		return c.refuse(steps, "the first start of %s was cut short, and has left volume %s only half filled", service.Name, volume)
 	}
 
 	if now := c.deployed(service.Name); now != nil && !units.SameInstances(*now, service) && c.Before.Fills(service.Name) {
 		const hint = "Wait until it listens: `devctl logs %[1]s` shows its progress.\n" +
-			"If it never will, run `devctl service stop %[1]s` first."
-		steps := fmt.Sprintf(hint, service.Name)
+			"If it hangs, run `devctl service stop %[1]s` first. If it has finished, run `%[2]s`."
+		steps := fmt.Sprintf(hint, service.Name, allowCommand(c.Before.Databases[server.Volume.Name], api.FirstStart))
 		return c.refuse(steps, "%s is still in its first start, and a restart would leave its volume half filled", service.Name)
 	}
 	return nil
@@ -131,6 +140,67 @@ func (c Change) checkImage(d state.Database, server kinds.DatabaseServer, siblin
 	}
 	return c.refuse(fmt.Sprintf(hint, source, strings.Join(steps, "\n  "), d.Service),
 		"%s would run %s on files that %s may have converted", server.Service.Name, older, d.Image)
+}
+
+// returns reports whether a server goes back to the files of an older image, which checkImage has let pass.
+func returns(d state.Database, server kinds.DatabaseServer) bool {
+	return d.FormerIndex(kinds.EngineImageOf(server.Service)) >= 0
+}
+
+// checkMajor refuses another major version of PostgreSQL, which does not open the files.
+func (c Change) checkMajor(d state.Database, server kinds.DatabaseServer) error {
+	image := kinds.EngineImageOf(server.Service)
+	has, wanted := d.Image.PostgresMajor(), image.PostgresMajor()
+	if has == "" || wanted == "" || has == wanted || image.Same(d.Image) || returns(d, server) || d.Allows(api.NewMajor) {
+		return nil
+	}
+
+	const hint = "Keep version %s, or move the data to a new volume with a dump: `devctl docs databases` has the steps.\n" +
+		"If the new image converts the files itself, run `%s`, and deploy again."
+	return c.refuse(fmt.Sprintf(hint, has, allowCommand(d, api.NewMajor)),
+		"%s would run PostgreSQL %s, which cannot open the files of version %s in volume %s",
+		server.Service.Name, wanted, has, server.Volume.Name)
+}
+
+// checkDirectory refuses a data directory in which the server would not find its files.
+func (c Change) checkDirectory(ctx context.Context, d state.Database, server kinds.DatabaseServer) error {
+	if d.Allows(api.NewDirectory) || d.Allows(api.NewMajor) || returns(d, server) {
+		return nil
+	}
+	wanted, err := directoryOf(ctx, server, c.Secrets)
+	if err != nil {
+		return err
+	}
+	has, err := c.presentDirectory(ctx, d, server)
+	if err != nil || wanted == "" || wanted == has || !filepath.IsLocal(has) {
+		return err
+	}
+
+	const hint = "Undo the change of its data directory, or of the volume's path.\n" +
+		"If you have moved the files, or want an empty database, run `%s`, and deploy again."
+	target := server.Volume.Target
+	return c.refuse(fmt.Sprintf(hint, allowCommand(d, api.NewDirectory)),
+		"%s would start an empty database in %s, while volume %s has its files at %s",
+		server.Service.Name, path.Join(target, wanted), server.Volume.Name, path.Join(target, has))
+}
+
+// presentDirectory returns that of a record. If it has none, the deployed service may tell.
+func (c Change) presentDirectory(ctx context.Context, d state.Database, server kinds.DatabaseServer) (string, error) {
+	now := c.deployed(d.Service)
+	if d.Directory != "" || now == nil {
+		return d.Directory, nil
+	}
+
+	service := *now
+	if service.Image == server.Service.Image { // only a change makes devctl read the image
+		service.Origin = server.Service.Origin
+	}
+	for _, present := range kinds.DatabaseServers([]api.Service{service}) {
+		if present.Volume.Name == server.Volume.Name {
+			return directoryOf(ctx, present, c.Secrets)
+		}
+	}
+	return "", nil
 }
 
 // checkHostname refuses a hostname under which the engine would not find its data.
@@ -180,14 +250,6 @@ func (c Change) checkPasswords(ctx context.Context, d state.Database, server kin
 	return c.refuse(fmt.Sprintf(hint, open, allowCommand(d, api.NewPassword), c.Again),
 		"%s has a new %s, which %s only reads when volume %s is empty. Its clients would be locked out",
 		server.Service.Name, strings.Join(changed, " and "), server.Name, server.Volume.Name)
-}
-
-// hasPassword reports whether a database has a password. An engine may have several names for one variable.
-func hasPassword(d state.Database, variable, hash string) bool {
-	if known, found := d.Passwords[variable]; found {
-		return known == hash
-	}
-	return slices.Contains(slices.Collect(maps.Values(d.Passwords)), hash)
 }
 
 // Resume starts the stopped services that return to an older image. See state.State.Resumes.

@@ -1,6 +1,6 @@
 // Package databases guards the files of the databases that users run as their own services.
 //
-// It records for each volume which image, passwords and hostname its files have met. Check refuses a deployment that
+// It records for each volume which image, directory, passwords and hostname its files have met. Check refuses a deployment that
 // does not fit them. The Guard lets a new image wait for a backup, and updates the record before that image starts.
 package databases
 
@@ -23,32 +23,16 @@ import (
 // Secrets returns the value of a secret, or kind.ErrNoSecret.
 type Secrets func(ctx context.Context, name string) (string, error)
 
-// passwordsOf returns a hash of each password that a server only reads on an empty directory, by its variable. It
-// compares values, so a password may move between a variable, a secret and a file.
-func passwordsOf(ctx context.Context, server kinds.DatabaseServer, secrets Secrets) (map[string]string, error) {
-	hashes := map[string]string{}
-	for variable, text := range server.Service.Environment {
-		if !server.IsPassword(variable) {
-			continue
-		}
-
-		value, err := reveal(ctx, text, secrets)
-		name, inFile := strings.CutSuffix(variable, "_FILE")
-		if inFile && err == nil {
-			file, _ := lists.Find(server.Service.Files, func(f api.File) bool { return f.Path == value })
-			value, err = reveal(ctx, file.Content, secrets)
-			value = strings.TrimRight(value, "\n")
-		}
-
-		switch {
-		case errors.Is(err, kind.ErrNoSecret): // the service cannot start
-		case err != nil:
-			return nil, fmt.Errorf("read %s of %s: %w", variable, server.Service.Name, err)
-		case value != "": // a file may be in the image, or in a volume
-			hashes[name] = api.ServiceHash([]byte(server.Volume.Name), value)
-		}
+// directoryOf returns where a server keeps its files, relative to its volume, or "" if that is unknown.
+func directoryOf(ctx context.Context, server kinds.DatabaseServer, secrets Secrets) (string, error) {
+	pgdata, err := reveal(ctx, server.Service.Environment["PGDATA"], secrets)
+	switch {
+	case errors.Is(err, kind.ErrNoSecret): // the service cannot start
+		return "", nil
+	case err != nil:
+		return "", fmt.Errorf("read PGDATA of %s: %w", server.Service.Name, err)
 	}
-	return hashes, nil
+	return server.Directory(pgdata), nil
 }
 
 // reveal replaces the placeholders in a text.
@@ -74,10 +58,7 @@ func hostnameOf(server kinds.DatabaseServer) string {
 // volumesOf returns the existing volumes with a server's files, those of all instances.
 func volumesOf(s state.State, server kinds.DatabaseServer) (names []string) {
 	for number := range max(1, server.Service.Instances) {
-		name := server.Volume.Name
-		if server.Volume.PerInstance {
-			name = api.InstanceVolume(name, number+1)
-		}
+		name := server.VolumeOf(number + 1)
 		if s.Volumes[name] != "" && !slices.Contains(names, name) {
 			names = append(names, name)
 		}

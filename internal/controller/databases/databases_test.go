@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
+	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -38,6 +41,7 @@ type stack struct {
 	*controllertest.Story
 	guard     databases.Guard
 	noBackups bool
+	setup     api.SetupStatus // of each database
 }
 
 // newStack returns one on which a service has worked.
@@ -79,7 +83,7 @@ func (s *stack) pass() {
 	s.State.Apply(due...)
 
 	for _, a := range s.State.Assignments {
-		unit := api.UnitStatus{Name: a.Unit, Hash: a.Hash, Active: "active", Sub: "running"}
+		unit := api.UnitStatus{Name: a.Unit, Hash: a.Hash, Active: "active", Sub: "running", Setup: s.setup}
 		if units.IsHalted(a.Text) {
 			unit.Active = "inactive"
 		}
@@ -118,16 +122,15 @@ func succeeds(*api.BackupStatus) {}
 
 func (s *stack) allow(change api.DatabaseChange) {
 	s.must(store.Change(s.Context(), s.guard.Term, discovery.DatabasesKey, func(all *state.Databases) {
-		d := (*all)["db"]
-		d.Allowed = append(d.Allowed, change)
-		(*all)["db"] = d
+		(*all)["db"] = databases.Allow((*all)["db"], change)
 	}))
 	s.pass()
 }
 
+func secrets(_ context.Context, name string) (string, error) { return "value of " + name, nil }
+
 // refusal returns why a deployment of a service is refused, or "".
 func (s *stack) refusal(service api.Service) string {
-	secrets := func(_ context.Context, name string) (string, error) { return "value of " + name, nil }
 	change := databases.Change{Before: s.State, Services: []api.Service{service}, Secrets: secrets, Again: "devctl rollback 1"}
 	if err := change.Check(s.Context()); err != nil {
 		return err.Error()
@@ -319,27 +322,194 @@ func TestHostname(t *testing.T) {
 	s.accepts(queue)
 }
 
-func TestFirstStart(t *testing.T) {
-	s := newStack(t, api.Service{Name: "web", Image: "web:1", Instances: 1})
-	report := func(first api.FirstStart) {
-		for i := range s.State.Nodes {
-			s.State.Nodes[i].FirstStarts = []api.FirstStart{first}
+func postgres(tag string, facts *api.DatabaseImage, change func(*api.Service)) api.Service {
+	s := api.Service{
+		Name:      "db",
+		Image:     "localhost/devctl-services/db:" + api.HashOf(fmt.Sprint(tag, facts != nil && facts.Major == "18"))[:12],
+		Origin:    &api.Origin{Image: &api.Pin{Name: "postgres:" + tag}, Database: facts},
+		Instances: 1,
+		Volumes:   []api.Volume{{Name: "db", Target: "/var/lib/postgresql/data"}},
+	}
+	if change != nil {
+		change(&s)
+	}
+	return s
+}
+
+func TestChangesThatAreSureToFail(t *testing.T) {
+	version17 := &api.DatabaseImage{Major: "17", Directory: "/var/lib/postgresql/data"}
+	version18 := &api.DatabaseImage{Major: "18", Directory: "/var/lib/postgresql/18/docker"}
+	withData := func(dir string) func(*api.Service) {
+		return func(s *api.Service) { s.Environment = map[string]string{"PGDATA": dir} }
+	}
+	below := withData("/var/lib/postgresql/data/pgdata")
+	otherDatadir := mysql("8.4")
+	otherDatadir.Command = []string{"--datadir=/var/lib/mysql/new"}
+
+	for name, tc := range map[string]struct {
+		runs, next api.Service
+		want       string
+		allow      api.DatabaseChange
+	}{
+		"a minor version": {runs: postgres("17.1", version17, nil), next: postgres("17.2", version17, nil)},
+		"a major version": {
+			runs: postgres("latest", version17, nil), next: postgres("latest", version18, nil),
+			want: "PostgreSQL 18, which cannot open the files of version 17", allow: api.NewMajor,
+		},
+		"only the tag is known": {
+			runs: postgres("15", nil, nil), next: postgres("17", version17, nil),
+			want: "PostgreSQL 17, which cannot open the files of version 15", allow: api.NewMajor,
+		},
+		"a subdirectory": {
+			runs: postgres("17", version17, nil), next: postgres("17", version17, below),
+			want: "empty database in /var/lib/postgresql/data/pgdata", allow: api.NewDirectory,
+		},
+		"the same on an earlier record": {
+			runs: postgres("17", nil, nil), next: postgres("17", version17, below),
+			want: "empty database in /var/lib/postgresql/data/pgdata", allow: api.NewDirectory,
+		},
+		"PGDATA is removed": {
+			runs: postgres("17", nil, below), next: postgres("17", version17, nil),
+			want: "has its files at /var/lib/postgresql/data/pgdata", allow: api.NewDirectory,
+		},
+		"the volume gets another path": {
+			runs: postgres("17", version17, nil),
+			next: postgres("17", version17, func(s *api.Service) { s.Volumes[0].Target = "/var/lib/postgresql" }),
+			want: "empty database", allow: api.NewDirectory,
+		},
+		"PGDATA follows the volume": {
+			runs: postgres("17", version17, nil),
+			next: postgres("17", version17, func(s *api.Service) { withData("/pg")(s); s.Volumes[0].Target = "/pg" }),
+		},
+		"an option of MySQL": {runs: mysql("8.4"), next: otherDatadir, want: "empty database in /var/lib/mysql/new", allow: api.NewDirectory},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStack(t, tc.runs)
+			if tc.want != "" {
+				s.refuses(tc.next, tc.want, "devctl service allow db "+string(tc.allow))
+				s.allow(tc.allow)
+			}
+			s.accepts(tc.next)
+		})
+	}
+}
+
+func TestAWrapperHidesNoNewPassword(t *testing.T) {
+	wrapped := mysql("8.4")
+	wrapped.Command = []string{"/start-db.sh"}
+	s := newStack(t, wrapped)
+
+	wrapped.Environment = map[string]string{"MYSQL_PASSWORD": "second"}
+	s.refuses(wrapped, "a new MYSQL_PASSWORD")
+}
+
+func TestARollbackKeepsOnlyTheNewPassword(t *testing.T) {
+	release := func(password, host string) []api.Service {
+		db := mysql("8.4")
+		db.Environment["MYSQL_PASSWORD"] = password
+		variables := map[string]string{"DATABASE_URL": "mysql://app:" + url.PathEscape(password) + "@db", "MAIL": host}
+		migrate := api.Service{Name: "migrate", Image: "web:1", Environment: variables, Trigger: &api.Trigger{}}
+		return []api.Service{db, migrate, {Name: "web", Image: "web:1", Instances: 1, Environment: variables}}
+	}
+	earlier := release("first", "good")
+	s := newStack(t, earlier[0])
+	expect := func(when, password string) {
+		t.Helper()
+		s.State.Deployment.Services = release("se/cond", "bad")
+		got, err := databases.KeepPasswords(t.Context(), s.State, earlier, secrets)
+		s.must(err)
+
+		want := release(password, "good")
+		want[1] = earlier[1]
+		if !reflect.DeepEqual(api.WithoutOrigins(got), want) {
+			t.Errorf("%s: got %+v", when, got)
 		}
 	}
-	changed := mysql("8.4")
-	changed.Environment["MYSQL_PASSWORD"] = "second"
-	stopped := changed
-	stopped.Control.Stopped = true
 
-	report(api.FirstStart{Volume: "db"})
+	expect("the database lacks it", "first")
+	s.State.Deployment.Services = earlier[:1]
+	s.allow(api.NewPassword)
+	expect("the user has set it", "se/cond")
+	s.deploy(release("se/cond", "bad")[0])
+	expect("the database has restarted", "se/cond")
+}
+
+var noon = time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
+
+// newFillingStack returns one whose new database runs its init scripts.
+func newFillingStack(t *testing.T, seen api.SetupStatus) *stack {
+	s := newStack(t, api.Service{Name: "web", Image: "web:1", Instances: 1})
+	s.setup = seen
+	s.deploy(mysql("8.4"))
+	return s
+}
+
+func (s *stack) see(setup api.SetupStatus) {
+	s.setup = setup
+	s.deploy(s.State.Deployment.Services[0])
+}
+
+func TestAFirstStartIsNotInterrupted(t *testing.T) {
+	s := newFillingStack(t, api.SetupStatus{Busy: true, Started: noon})
+	changed := mysql("8.4")
+	changed.Command = []string{"--skip-log-bin"}
+	s.accepts(mysql("8.4"))
+	s.refuses(changed, "still in its first start", "devctl service allow db first-start")
+
+	s.see(api.SetupStatus{Started: noon})
+	s.accepts(changed)
+}
+
+func TestWhatLeavesAVolumeHalfFilled(t *testing.T) {
+	stopped := mysql("8.4")
+	stopped.Control.Stopped = true
+	filling := api.SetupStatus{Busy: true, Started: noon}
+	crashed := api.SetupStatus{Started: noon.Add(time.Minute), Crash: "db exited with code 1"}
+	restarted := api.SetupStatus{Started: noon.Add(time.Minute)}
+
+	for name, tc := range map[string]struct {
+		first      api.SetupStatus
+		then       func(*stack)
+		halfFilled bool
+	}{
+		"a crash":                   {filling, func(s *stack) { s.see(crashed) }, true},
+		"a crash before any look":   {crashed, func(*stack) {}, true},
+		"a power cut":               {filling, func(s *stack) { s.see(restarted) }, true},
+		"a stop":                    {filling, func(s *stack) { s.deploy(stopped) }, true},
+		"a stop before any file":    {api.SetupStatus{Busy: true}, func(s *stack) { s.deploy(stopped) }, false},
+		"a crash after its end":     {api.SetupStatus{Started: noon}, func(s *stack) { s.see(crashed) }, false},
+		"a power cut after its end": {api.SetupStatus{Started: noon}, func(s *stack) { s.see(restarted) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newFillingStack(t, tc.first)
+			tc.then(s)
+			if got := databases.Conditions(s.State).With(api.CodeVolumeHalfFilled); (len(got) > 0) != tc.halfFilled {
+				t.Fatalf("the conditions are %+v", got)
+			}
+
+			if tc.halfFilled {
+				s.refuses(mysql("8.4"), "only half filled", "devctl volume delete db", "devctl service allow db first-start")
+				s.accepts(stopped)
+				s.allow(api.FirstStart)
+			}
+			s.accepts(mysql("8.4"))
+			s.deploy(mysql("8.4"))
+			s.runs("mysql:8.4")
+		})
+	}
+}
+
+func TestADeletedVolumeBeginsAgain(t *testing.T) {
+	s := newFillingStack(t, api.SetupStatus{Started: noon, Crash: "db exited with code 1"})
+	s.deploy(api.Service{Name: "web", Image: "web:1", Instances: 1})
+	delete(s.State.Volumes, "db")
+	s.accepts(mysql("8.4"))
+}
+
+func TestAnImportedVolumeHasNoFirstStart(t *testing.T) {
+	s := newStack(t, api.Service{Name: "web", Image: "web:1", Instances: 1})
+	s.State.Volumes["db"] = "worker-1"
+	s.setup = api.SetupStatus{Busy: true, Started: noon, Crash: "db exited with code 1"}
 	s.deploy(mysql("8.4"))
 	s.accepts(mysql("8.4"))
-	s.refuses(changed, "still in its first start")
-
-	report(api.FirstStart{Volume: "db", CutShort: true})
-	s.refuses(mysql("8.4"), "only half filled", "devctl service stop db", "devctl volume delete db")
-	s.accepts(stopped) // it has never served, so its password may change
-	if got := databases.Conditions(s.State); len(got.With(api.CodeVolumeHalfFilled)) != 1 {
-		t.Errorf("the conditions are %+v", got)
-	}
 }

@@ -1,6 +1,7 @@
 package databases
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -85,6 +86,7 @@ func (p *pass) refresh(ctx context.Context, observed planner.Observed) error {
 	}
 
 	for volume, d := range p.records {
+		d = followFirstStarts(p.cluster, d)
 		server, used := lists.Find(p.servers, func(s kinds.DatabaseServer) bool { return s.Volume.Name == volume })
 		isCurrent := used && d.Image.Same(kinds.EngineImageOf(server.Service))
 		if !used || isCurrent || server.Service.Control.Stopped { // no new image waits
@@ -102,11 +104,11 @@ func (p *pass) refresh(ctx context.Context, observed planner.Observed) error {
 
 // serves reports whether a database has opened its files, and takes clients.
 func (p *pass) serves(service string, observed planner.Observed) bool {
-	closed := func(a api.Assignment) bool {
-		return a.Service == service && p.cluster.Units[a.Node][a.Unit].Sub == api.SubClosed
+	prepares := func(a api.Assignment) bool {
+		unit := p.cluster.Units[a.Node][a.Unit]
+		return a.Service == service && (p.cluster.Prepares(a) || unit.Setup.Busy || unit.Sub == api.SubClosed)
 	}
-	return p.cluster.Serves(service, p.cluster.Operations(), observed) &&
-		!p.cluster.Fills(service) && !slices.ContainsFunc(p.cluster.Assignments, closed)
+	return p.cluster.Serves(service, p.cluster.Operations(), observed) && !slices.ContainsFunc(p.cluster.Assignments, prepares)
 }
 
 // adopt adds the records that earlier releases of devctl have not kept, from the services that have worked.
@@ -156,13 +158,15 @@ func imagesBefore(image kinds.EngineImage, volume string, releases []history.Rel
 
 // recordOf returns the record of a volume that has only met this server.
 func (p *pass) recordOf(ctx context.Context, server kinds.DatabaseServer) (state.Database, error) {
-	passwords, err := passwordsOf(ctx, server, p.Secret)
+	passwords, passwordsErr := passwordsOf(ctx, server, p.Secret)
+	directory, directoryErr := directoryOf(ctx, server, p.Secret)
 	return state.Database{
 		Service:   server.Service.Name,
 		Image:     kinds.EngineImageOf(server.Service),
 		Passwords: passwords,
 		Hostname:  hostnameOf(server),
-	}, err
+		Directory: directory,
+	}, cmp.Or(passwordsErr, directoryErr)
 }
 
 // startedBy returns the servers that an operation starts.
@@ -196,7 +200,9 @@ func (p *pass) admit(ctx context.Context, op planner.Operation) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		p.records[server.Volume.Name] = after(p.records[server.Volume.Name], next, backups[i])
+		d := p.records[server.Volume.Name]
+		next.FirstStarts = withNewVolumes(p.cluster, d, op.Assignment, server.VolumeOf(op.Assignment.Instance.Number))
+		p.records[server.Volume.Name] = after(d, next, backups[i])
 	}
 	return true, nil
 }

@@ -14,9 +14,12 @@ import (
 
 // Conditions returns the half-filled volumes, and what the services with databases wait for. It needs a deployment.
 func Conditions(s state.State) (out api.Conditions) {
-	for _, volume := range slices.Sorted(maps.Keys(s.Volumes)) {
-		if s.HalfFilled(volume) {
-			out = append(out, HalfFilled(s, volume))
+	for _, name := range slices.Sorted(maps.Keys(s.Databases)) {
+		d := s.Databases[name]
+		for _, volume := range slices.Sorted(maps.Keys(d.FirstStarts)) {
+			if d.FirstStarts[volume].CutShort != "" && s.Volumes[volume] != "" {
+				out = append(out, halfFilled(s, d, volume))
+			}
 		}
 	}
 
@@ -43,19 +46,25 @@ func progressOf(s state.State, server kinds.DatabaseServer) string {
 		return "is held back. " + strings.TrimSuffix(strings.ReplaceAll(d.Problem, "\n", " "), ".")
 	case !d.Asked.IsZero():
 		return "gets its new image after a backup of volume " + server.Volume.Name
-	case d.Upgrading:
+	case d.Upgrading && !crashes(s, server.Service.Name):
 		return "starts its new image, which may take long and is not interrupted"
 	}
 	return ""
 }
 
-// HalfFilled describes a volume whose first start was cut short.
-func HalfFilled(s state.State, volume string) api.Condition {
+func crashes(s state.State, service string) bool {
+	return slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
+		return a.Service == service && s.Units[a.Node][a.Unit].Crashes > 0
+	})
+}
+
+// halfFilled describes a volume whose first start was cut short.
+func halfFilled(s state.State, d state.Database, volume string) api.Condition {
 	c := api.CodeVolumeHalfFilled.Of(volume, "volume %s is only half filled, because its first start was cut short", volume)
 	if s.InEnvironment(userOf(s, volume)) { // it harms no visitor
 		c.Severity = api.SeverityNote
 	}
-	return c.WithNext("to begin again, %s", beginAgain(s, volume))
+	return c.WithNext("if it has all that you need, run `%s`; to begin again, %s", allowCommand(d, api.FirstStart), beginAgain(s, volume))
 }
 
 // beginAgain returns the steps that let a database fill a volume once more.

@@ -97,17 +97,12 @@ func takesItsTime(cluster state.State, service string, unit api.UnitStatus) bool
 	return waits && unit.Crashes == 0 && (cluster.Fills(service) || cluster.Upgrades(service))
 }
 
-// halfFilledAdvice returns what to say if an instance has left its volume half filled, or else "".
-func halfFilledAdvice(cluster state.State, a api.Assignment) string {
-	if a.Instance == nil {
-		return ""
-	}
-	volume, found := lists.Find(a.Instance.Volumes, cluster.HalfFilled)
-	if !found {
-		return ""
-	}
-	const text = "Its first start was cut short, so volume %s is only half filled. `devctl status` says how to begin again."
-	return fmt.Sprintf(text, volume)
+// cutShort returns the failure of an instance whose first start has left its volume half filled, if it has one. Its next
+// container takes the volume for complete, so it may well be ready.
+func cutShort(cluster state.State, a api.Assignment) (log string, found bool) {
+	volume, first, _ := cluster.FirstStartOf(a)
+	const text = "%s\nIts first start was cut short, so volume %s is only half filled. `devctl status` says how to continue."
+	return fmt.Sprintf(text, first.CutShort, volume), first.CutShort != ""
 }
 
 // replacedBy returns the services whose instances a return to earlier services would replace. The others still have those

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,11 +22,34 @@ func database(name, image string) api.Service {
 	}
 }
 
-// startFilling lets the node of the volume db report a first start.
+// startFilling lets the database db run its init scripts.
 func startFilling(s *controllertest.Story) {
-	node := s.State.Assignments[0].Node
-	s.State.Volumes = map[string]string{"db": node}
-	controllertest.Record(&s.State, node).FirstStarts = []api.FirstStart{{Volume: "db"}}
+	s.State.Databases = state.Databases{"db": {Service: "db", FirstStarts: map[string]state.FirstStart{"db": {Started: s.Now}}}}
+}
+
+func TestHalfASeedNeverWorks(t *testing.T) {
+	t.Parallel()
+	s := controllertest.NewStory(t, database("db", "mysql:8.4"))
+	s.State.Worked = &state.Worked{}
+	s.Step(0)
+	s.Report("db", "active", "running", "")
+	judge := &Judge{}
+
+	startFilling(s)
+	if _, _, failed := judge.failed(s.State, nil, s.State.Observed()); failed || works(s.State, nil, judge.Observed(s.State)) {
+		t.Error("its trial ends while it loads a dump")
+	}
+
+	s.State.Databases["db"].FirstStarts["db"] = state.FirstStart{CutShort: "syntax error"}
+	unit, _, failed := judge.failed(s.State, nil, s.State.Observed())
+	if !failed || works(s.State, nil, judge.Observed(s.State)) || !strings.HasPrefix(unit.Message, "syntax error\nIts first start") {
+		t.Errorf("its next container counts: %+v", unit)
+	}
+
+	s.State.Databases = nil
+	if !works(s.State, nil, judge.Observed(s.State)) {
+		t.Error("it does not work after its first start")
+	}
 }
 
 func TestFirstStartsAndUpgradesHaveNoTimeLimit(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/controller/databases"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
@@ -48,6 +49,9 @@ func (j *Judge) takeBack(ctx context.Context, cluster *state.State, why api.Roll
 	if target, found := releaseBefore(releases, why.Release); !found {
 		why.Obstacle = "the history has no earlier release that has worked"
 	} else {
+		if target.Services, err = databases.KeepPasswords(ctx, *cluster, target.Services, j.Secret); err != nil {
+			return nil, fmt.Errorf("roll back release %d: %w", why.Release, err)
+		}
 		next, changes = returnTo(*cluster, target, &why)
 	}
 

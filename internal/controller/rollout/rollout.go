@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -13,6 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
+	"devctl/internal/controller/databases"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
@@ -33,6 +36,7 @@ type Judge struct {
 	crashes                            map[unitVersion]planner.CrashCount
 	unanswering                        timers // since when their first answers are errors, by their own fault
 	suspects                           map[unitVersion]suspicion
+	failedBefore                       []string // the services that kept crashing before the deployment on trial
 }
 
 // without returns the services to run after one has failed. One that has waited for a lost node returns to its fallback.
@@ -57,6 +61,9 @@ func (j *Judge) Pass(ctx context.Context, cluster *state.State) ([]api.Event, er
 	worked := cluster.OwnWorked()
 	closed := cluster.Closed() // services without instances would seem to work
 	hasWorked := worked != nil && reflect.DeepEqual(worked.Services, own)
+	if hasWorked {
+		j.failedBefore = failingBefore(*cluster)
+	}
 	if closed || !hasWorked {
 		j.suspects = nil
 	} else if why := j.failedLate(*cluster, worked.Watches, j.Now()); why != nil {
@@ -73,6 +80,7 @@ func (j *Judge) Pass(ctx context.Context, cluster *state.State) ([]api.Event, er
 
 	ops := cluster.Operations()
 	observed := j.Observed(*cluster)
+	observed.Changed = j.decisive(*cluster, observed.Changed)
 	awaited := cluster.Awaited(ops)
 	awaitedInstance := func(a api.Assignment) bool { return a.Instance != nil && awaited(a) }
 	switch {
@@ -100,6 +108,19 @@ func (j *Judge) Pass(ctx context.Context, cluster *state.State) ([]api.Event, er
 		return j.rollBack(ctx, cluster, a.Service, why)
 	}
 	return nil, nil
+}
+
+// decisive returns the changed services whose trial decides about their deployment. A worker that crashed before does not,
+// unless nothing else has changed. Visitors need a public service, and a database must not lose its guards.
+func (j *Judge) decisive(cluster state.State, changed []string) []string {
+	others := lists.Filter(changed, func(name string) bool {
+		service := *cluster.Service(name)
+		return !slices.Contains(j.failedBefore, name) || service.IsPublic() || len(cluster.DatabasesOf(name)) > 0
+	})
+	if !slices.ContainsFunc(others, func(name string) bool { return cluster.Service(name).Trigger == nil }) {
+		return changed
+	}
+	return others
 }
 
 // works reports whether the services of the deployment run. An unchanged one need not, and nothing that waits for a lost
@@ -179,6 +200,7 @@ func (j *Judge) remember(ctx context.Context, cluster *state.State, own state.Wo
 	}
 	if before := cluster.OwnWorked(); before != nil {
 		own.Watches = watchesAfter(*before, own.Services, release, j.Now())
+		maps.DeleteFunc(own.Watches, func(name string, _ state.Watch) bool { return slices.Contains(j.failedBefore, name) })
 		if isLate(before.Undone) && release.Source.User == byControllers { // its alarm lasts until the next deployment
 			own.Undone = before.Undone
 		}
@@ -199,7 +221,10 @@ func (j *Judge) rollBack(ctx context.Context, cluster *state.State, failed strin
 	why.Service = failed
 	before := *cluster.OwnWorked()
 	own := without(before, failed)
-	earlier := asRolledBack(*cluster, own.Services)
+	earlier, err := databases.KeepPasswords(ctx, *cluster, asRolledBack(*cluster, own.Services), j.Secret)
+	if err != nil {
+		return nil, fmt.Errorf("roll back %s: %w", failed, err)
+	}
 	services, kept := keepDatabases(*cluster, earlier, replacedBy(*cluster, earlier))
 	why.Kept = strings.Join(kept, ", ")
 

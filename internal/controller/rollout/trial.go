@@ -41,6 +41,13 @@ func (j *Judge) failed(
 	for _, a := range cluster.OnTrial(ops, observed) {
 		unit := cluster.Units[a.Node][a.Unit]
 		service := *cluster.Service(a.Service)
+		if log, failed := cutShort(cluster, a); failed {
+			unit.Message = log
+			return unit, a, true
+		}
+		if cluster.Restores() { // its trial begins again when its data is back
+			continue
+		}
 
 		count := j.crashes[versionOf(a)]
 		crashLoop := !unit.Ready() && count.Note(cluster.OwnCrashes(service, unit))
@@ -80,7 +87,6 @@ func (j *Judge) failed(
 
 	if found && failedUnit.Sub != api.SubLoopback && failedUnit.Sub != api.SubAnswer {
 		failedUnit.Message = strings.TrimSpace(failedUnit.Message + "\n" + overlapAdvice(cluster, assignment, observed))
-		failedUnit.Message = strings.TrimSpace(failedUnit.Message + "\n" + halfFilledAdvice(cluster, assignment))
 	}
 	return failedUnit, assignment, found
 }
@@ -151,7 +157,7 @@ func (j *Judge) Observed(cluster state.State) planner.Observed {
 		case endsOldPages(a, ops):
 			wait = planner.Retirement
 		}
-		if running.continued(j.running, a) < wait {
+		if running.continued(j.running, a) < wait || cluster.Prepares(a) {
 			observed.Unproven[[2]string{a.Node, a.Unit}] = true
 		}
 	}

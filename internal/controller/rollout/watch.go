@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
+	"devctl/internal/planner"
 	"devctl/units"
 )
 
@@ -113,7 +115,7 @@ func unreadyAmong(cluster state.State, watches state.Watches, suspects map[unitV
 // disturbed reports whether something other than the watched services is wrong, and may be why these fail.
 func disturbed(cluster state.State, watches state.Watches, now time.Time) bool {
 	leaves := func(n api.NodeRecord) bool { return n.Leaving || n.System.Stopping }
-	if len(cluster.Suspects) > 0 || slices.ContainsFunc(cluster.Nodes, leaves) {
+	if len(cluster.Suspects) > 0 || cluster.Restores() || slices.ContainsFunc(cluster.Nodes, leaves) {
 		return true
 	}
 
@@ -136,4 +138,19 @@ func excuses(cluster state.State, watches state.Watches, c api.Condition, now ti
 		return !watched && cluster.Owners().Of(c.Subject) == cluster.Owner()
 	}
 	return c.Severity == api.SeverityDown // a database, a volume or a proxy
+}
+
+// failingBefore returns the services that fail in the version that has worked. A return to it would not help them.
+func failingBefore(cluster state.State) (names []string) {
+	for _, a := range cluster.Assignments {
+		unit := cluster.Units[a.Node][a.Unit]
+		if a.Instance == nil || a.Once() || unit.Hash != a.Hash || unit.Crashes < 2 {
+			continue
+		}
+		replaces := func(op planner.Operation) bool { return op.Assignment.Service == a.Service && !op.Notes() }
+		if !slices.ContainsFunc(cluster.Operations(), replaces) { // or it is the version that a rollback removes
+			names = append(names, a.Service)
+		}
+	}
+	return lists.Union(names)
 }

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -56,6 +57,13 @@ func (s *watchedStory) crashes(seconds []int, meanwhile func(second int)) int {
 	return 0
 }
 
+// restore lets the restore of a PostgreSQL server reach a step.
+func restore(s *controllertest.Story, step api.DropStep) {
+	s.State.Values = kind.Values{}
+	drop := api.Drop{DropSubject: api.DropPostgres.Named("shop"), Step: step, Restore: true}
+	kind.Backups.Set(s.State.Values, api.BackupStatus{Drops: []api.Drop{drop}})
+}
+
 func TestWhatFailsAReleaseLate(t *testing.T) {
 	t.Parallel()
 	every20s := []int{20, 40, 60, 80, 100}
@@ -91,6 +99,9 @@ func TestWhatFailsAReleaseLate(t *testing.T) {
 		"its database is down": {crashes: untilSecond50, meanwhile: during(
 			func(s *watchedStory) { s.Report("db", "failed", "failed", "") },
 			func(s *watchedStory) { s.Report("db", "active", "running", "") })},
+		"a restore has closed a database": {crashes: untilSecond50, meanwhile: during(
+			func(s *watchedStory) { restore(s.Story, api.DropSaving) },
+			func(s *watchedStory) { restore(s.Story, api.DropDone) })},
 		"a node reboots": {crashes: untilSecond50, meanwhile: during(
 			func(s *watchedStory) { s.State.Nodes[0].Leaving = true },
 			func(s *watchedStory) { s.State.Nodes[0].Leaving = false })},
@@ -287,5 +298,89 @@ func TestDeploymentWaitsForAFirstAnswer(t *testing.T) {
 		if waits := !judge.Observed(s.State).Done(web); waits != tc.waits {
 			t.Errorf("%s: it waits: %v", name, waits)
 		}
+	}
+}
+
+func TestARestorePausesATrial(t *testing.T) {
+	t.Parallel()
+	s, judge := updateOfWeb(t), &Judge{}
+	s.Step(0)
+	s.Report("web", "failed", "failed", "")
+
+	for _, step := range []struct {
+		restore api.DropStep
+		fails   bool
+	}{{api.DropSaving, false}, {api.DropSaving, false}, {api.DropDone, false}, {api.DropDone, true}} {
+		restore(s, step.restore)
+		s.State.Deployment.Services[1].Patience = 120
+		elapse(time.Hour, judge.failing)
+		if _, _, failed := judge.failed(s.State, nil, s.State.Observed()); failed != step.fails {
+			t.Fatalf("%+v: it has failed: %v", step, failed)
+		}
+	}
+}
+
+func TestAWorkerThatCrashedBeforeUndoesNoRelease(t *testing.T) {
+	t.Parallel()
+	release := func(web, jobs string) []api.Service {
+		check := &api.HealthCheck{Command: []string{"true"}}
+		return []api.Service{
+			{Name: "jobs", Image: "app:" + jobs, Instances: 1, Patience: 120, Health: check},
+			{Name: "web", Image: "app:" + web, Instances: 1, Patience: 120, Health: check},
+		}
+	}
+
+	for name, tc := range map[string]struct {
+		crashedBefore bool
+		next          []api.Service
+		stays         bool
+	}{
+		"it crashed before":     {crashedBefore: true, next: release("2", "2"), stays: true},
+		"it worked before":      {next: release("2", "2")},
+		"it is the only change": {crashedBefore: true, next: release("1", "2")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := controllertest.NewStory(t)
+			deploy(s, release("1", "1")...)
+			judge := &Judge{Term: controllertest.Lead(t)}
+			if _, _, err := history.Add(t.Context(), judge.Term, s.State, release("1", "1")); err != nil {
+				t.Fatal(err)
+			}
+
+			crashes := 1
+			look := func(crashing bool) {
+				s.Step(0)
+				s.Report("web", "active", "running", "")
+				s.Report("jobs", "active", "running", "")
+				for _, a := range s.State.Assignments {
+					if a.Service == "jobs" && crashing {
+						crashes++
+						s.State.Units[a.Node][a.Unit] = api.UnitStatus{Hash: a.Hash, Active: "activating", Sub: "retry", Crashes: crashes}
+					}
+				}
+				for _, op := range s.State.Operations() { // the proxies
+					a := op.Assignment
+					s.State.Apply(op)
+					s.State.Units[a.Node][a.Unit] = api.UnitStatus{Hash: a.Hash, Active: "active"}
+				}
+
+				if _, err := judge.Pass(t.Context(), &s.State); err != nil {
+					t.Fatal(err)
+				}
+				judge.Ahead.Add(-int64(20 * time.Second))
+			}
+
+			look(tc.crashedBefore)
+			s.State.Deployment.Services = slices.Clone(tc.next)
+			for range 8 {
+				look(true)
+			}
+
+			worked := s.State.Worked
+			if stays := reflect.DeepEqual(worked.Services, tc.next); stays != tc.stays || (worked.Undone == nil) != tc.stays {
+				t.Errorf("got %+v", worked)
+			}
+		})
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
 )
 
 // Databases has an entry for each volume on which a service has run a well-known database. The volumes that each
@@ -19,6 +19,9 @@ type Database struct {
 	Image     kinds.EngineImage `json:"image"`
 	Passwords map[string]string `json:"passwords,omitempty"` // hashes, by variable
 	Hostname  string            `json:"hostname,omitempty"`  // if the engine cares
+	Directory string            `json:"directory,omitempty"` // of the files, relative to the volume; empty if it is unknown
+	// FirstStarts are the volumes that were created for the database, and that it has not finished filling.
+	FirstStarts map[string]FirstStart `json:"firstStarts,omitempty"`
 	// Served is set once it has worked. Until then, there is no data to protect.
 	Served bool `json:"served,omitempty"`
 	// Upgrading is set until Image has worked, after another one.
@@ -28,6 +31,14 @@ type Database struct {
 	// Asked is when the backup has begun for which a new image waits. Problem says why that image must not start.
 	Asked   time.Time `json:"asked,omitzero"`
 	Problem string    `json:"problem,omitempty"`
+}
+
+// FirstStart is the time in which a database runs its init scripts. Its image takes any volume with files for complete, so
+// the container that has written the first one must also take clients.
+type FirstStart struct {
+	Started time.Time `json:"started,omitzero"` // of that container
+	// CutShort says how it has ended before that.
+	CutShort string `json:"cutShort,omitempty"`
 }
 
 // FormerImage is one that a newer image has replaced.
@@ -63,28 +74,56 @@ func (s State) DatabasesOf(service string) (all []Database) {
 	return all
 }
 
-// FirstStartOn returns the unfinished first start on a volume, as its node reports it.
-func (s State) FirstStartOn(volume string) (api.FirstStart, bool) {
-	name, _ := api.SplitLocation(s.Volumes[volume])
-	node, _ := s.Node(name)
-	return lists.Find(node.FirstStarts, func(first api.FirstStart) bool { return first.Volume == volume })
-}
-
 // HalfFilled reports whether the first start on a volume was cut short.
 func (s State) HalfFilled(volume string) bool {
-	first, _ := s.FirstStartOn(volume)
-	return first.CutShort
+	for _, d := range s.Databases {
+		if d.FirstStarts[volume].CutShort != "" {
+			return true
+		}
+	}
+	return false
 }
 
-// Fills reports whether an instance of a service is in the first start of a database.
-func (s State) Fills(service string) bool {
-	underWay := func(volume string) bool {
-		first, unfinished := s.FirstStartOn(volume)
-		return unfinished && !first.CutShort
+// FirstStartOf returns the unfinished first start on a volume of an instance. One that was cut short comes first.
+func (s State) FirstStartOf(a api.Assignment) (volume string, first FirstStart, found bool) {
+	if a.Instance == nil || a.Instance.Setup == nil {
+		return "", FirstStart{}, false
 	}
+	for _, d := range s.DatabasesOf(a.Service) {
+		for _, name := range a.Instance.Setup.Volumes {
+			if one, unfinished := d.FirstStarts[name]; unfinished && first.CutShort == "" {
+				volume, first, found = name, one, true
+			}
+		}
+	}
+	return volume, first, found
+}
+
+// Fills reports whether an instance of a service runs the init scripts of a database. One that only crashes does not.
+func (s State) Fills(service string) bool {
 	return slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool {
-		return a.Service == service && a.Instance != nil && slices.ContainsFunc(a.Instance.Volumes, underWay)
+		if a.Service != service {
+			return false
+		}
+		_, first, found := s.FirstStartOf(a)
+		unit := s.Units[a.Node][a.Unit]
+		begins := unit.Hash == a.Hash && !unit.Failed() && unit.Crashes == 0
+		return found && first.CutShort == "" && (begins || !first.Started.IsZero())
 	})
+}
+
+// Prepares reports whether a database has yet to take clients on a new volume, or with a new image. It may seem ready meanwhile.
+func (s State) Prepares(a api.Assignment) bool {
+	_, _, isNew := s.FirstStartOf(a)
+	unit := s.Units[a.Node][a.Unit]
+	boots := unit.Setup.Busy || unit.Sub == api.SubClosed && unit.Cause == "" // with a cause, its agent has waited already
+	return isNew || boots && s.Upgrades(a.Service)
+}
+
+// Restores reports whether a restore keeps clients away from some data.
+func (s State) Restores() bool {
+	backups := kind.Backups.In(s.Values)
+	return backups.Restore.Running() || slices.ContainsFunc(backups.Drops, func(d api.Drop) bool { return d.Restore && d.Closes() })
 }
 
 // Upgrades reports whether a service has started a new image on the files of a database, and has not worked since.

@@ -35,7 +35,7 @@ func (s State) ToBlame(service api.Service) bool {
 			return false
 		case other != nil && a.Once():
 			return other.Trigger.Once()
-		case other != nil && unit.Ready() && mayStillBoot(*other, unit, service):
+		case other != nil && unit.Ready() && (unit.Setup.Busy && s.Prepares(a) || mayStillBoot(*other, unit, service)):
 			return true
 		}
 		return !kind.Units(s.Units).Done(a)

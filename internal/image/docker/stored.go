@@ -133,13 +133,13 @@ func (e *Engine) ImageCreated(ctx context.Context, ref string) (time.Time, error
 	return time.Parse(time.RFC3339Nano, found.Created)
 }
 
-// ImageEntrypoint returns the entrypoint of an image on this machine.
-func (e *Engine) ImageEntrypoint(ctx context.Context, ref string) ([]string, error) {
+// ImageProcess returns what an image on this machine runs.
+func (e *Engine) ImageProcess(ctx context.Context, ref string) (images.Process, error) {
 	found, err := e.inspect(ctx, ref)
 	if found.Config == nil {
-		return nil, err
+		return images.Process{}, err
 	}
-	return found.Config.Entrypoint, err
+	return images.Process{Entrypoint: found.Config.Entrypoint, Command: found.Config.Cmd, Environment: found.Config.Env}, err
 }
 
 // StoredImage describes an image on this machine. Its ID is the same in both of Docker's image stores, and empty as for ImageID.

@@ -56,7 +56,9 @@ func (*store) ImageID(context.Context, string) (string, error) { return "sha256:
 // ImageCheck finds no check.
 func (*store) ImageCheck(context.Context, string) (*api.HealthCheck, error) { return nil, nil }
 
-func (*store) ImageEntrypoint(context.Context, string) ([]string, error) { return nil, nil }
+func (*store) ImageProcess(context.Context, string) (images.Process, error) {
+	return images.Process{}, nil
+}
 
 func (*store) StoredImage(context.Context, string) (images.Stored, error) {
 	return images.Stored{ID: "sha256:0123456789abcdef"}, nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -90,6 +91,9 @@ func (s *settling) rolledBack(complete bool) error {
 		const text = "%w\n  The new version of %s stays: a database keeps an image that may have converted its files, " +
 			"and finishes its first start"
 		err = fmt.Errorf(text, err, kept)
+		if slices.Contains(strings.Split(kept, ", "), service) {
+			err = fmt.Errorf("%w.\n  To go back, deploy the earlier image of %s: devctl then prints the steps", err, service)
+		}
 	}
 	return withWholeLog(err, service, s.begun)
 }
@@ -105,6 +109,8 @@ func afterRollback(st api.Status, complete bool) string {
 
 	var result string
 	switch {
+	case st.Deployed == st.Rollback.Deployed:
+		result = "nothing could be rolled back"
 	case !complete:
 		result = services + " are still being rolled back"
 	case len(own) == 0:

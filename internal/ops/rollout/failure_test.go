@@ -70,7 +70,7 @@ func TestRollbackNamesWhatIsDown(t *testing.T) {
 	} {
 		services := []api.ServiceStatus{{Name: "db", Instances: 1, Ready: tc.ready}, {Name: "web", Instances: 1, Ready: 1}}
 		s := settling{
-			last:   api.Status{Services: services},
+			last:   api.Status{Deployed: "before", Services: services},
 			undone: &api.Rollback{Service: "web", Log: "its log", Kept: tc.kept},
 		}
 		if err := s.failure(errUndone); !strings.Contains(err.Error(), tc.want) {

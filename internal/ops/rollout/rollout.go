@@ -60,7 +60,7 @@ func (r Rollout) Settle(ctx context.Context, send func(context.Context) (api.Dep
 		r.Stack.Show.Done("Deployed on stack " + r.Stack.Name)
 	}
 	r.Stack.WarnOfFaults(s.last)
-	for _, c := range s.last.Conditions.With(api.CodeDatabaseChanging) { // without a health check, it seems ready
+	for _, c := range s.last.Conditions.With(api.CodeDatabaseChanging) { // a rollback may have kept it
 		r.Stack.Say("Note: %s.", c)
 	}
 	return s.last, changed, nil
@@ -138,6 +138,12 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 		}
 
 		isDeployed := status.Deployed == sent.Revision
+		isRolledBack := status.Rollback != nil && status.Rollback.Deployed == sent.Revision
+		if isDeployed && isRolledBack && staysFailed(status) {
+			s.undone = status.Rollback
+			s.Status(status.Within(""))
+			return errUndone
+		}
 		if isDeployed && s.finished(status, sent) {
 			if s.waited {
 				s.Status(status.Within(""))
@@ -145,7 +151,6 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 			return nil
 		}
 
-		isRolledBack := status.Rollback != nil && status.Rollback.Deployed == sent.Revision
 		if isRolledBack && !isDeployed {
 			if s.undone == nil {
 				s.undone = status.Rollback
@@ -174,6 +179,13 @@ func (s *settling) poll(ctx context.Context, sent api.DeployResponse) error {
 			return err
 		}
 	}
+}
+
+// staysFailed reports whether a rollback has changed nothing, because all that was new had to stay, and its service still fails.
+// While the same deployment is tried again, the stack is not applied.
+func staysFailed(st api.Status) bool {
+	fails := func(s api.ServiceStatus) bool { return s.Name == failedService(st) && s.Ready < s.Instances }
+	return (st.Settled || st.Applied) && slices.ContainsFunc(st.Services, fails)
 }
 
 // onlyKeptLeft reports whether a rollback only waits for the databases that it has kept. They may take hours.

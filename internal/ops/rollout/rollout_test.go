@@ -1,10 +1,14 @@
 package rollout
 
 import (
+	"context"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"devctl/api"
+	"devctl/internal/ops"
 )
 
 func TestWhatADeploymentWaitsFor(t *testing.T) {
@@ -65,6 +69,44 @@ func TestARollbackDoesNotWaitForAKeptDatabase(t *testing.T) {
 		st := api.Status{Services: []api.ServiceStatus{starting, tc.web}, Rollback: &api.Rollback{Kept: "db"}}
 		if got := onlyKeptLeft(st); got != tc.done {
 			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+// failedUpgrade is a stack whose database has failed with a new image, which was the only change.
+type failedUpgrade struct {
+	ops.Controllers
+	ready int
+}
+
+func (c failedUpgrade) Status(context.Context) (api.Status, error) {
+	return api.Status{
+		Stack:    "shop",
+		Deployed: "new",
+		Settled:  true,
+		Services: []api.ServiceStatus{{Name: "db", Instances: 1, Ready: c.ready}},
+		Rollback: &api.Rollback{Deployed: "new", Service: "db", Kept: "db", Log: "database files are incompatible"},
+	}, nil
+}
+
+func TestAFailedImageThatMustStayFailsItsDeployment(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		ready int
+		want  string
+	}{
+		"it crashes":       {want: "db failed, so nothing could be rolled back, and db is down:\n    database files are incompatible"},
+		"it has recovered": {ready: 1, want: "<nil>"},
+	} {
+		s := settling{Stack: ops.Stack{Name: "shop", API: failedUpgrade{ready: tc.ready}}, deadline: time.Now().Add(time.Hour)}
+		s.Status = func(api.Status) {}
+
+		err := s.poll(t.Context(), api.DeployResponse{Revision: "new"})
+		if err != nil {
+			err = s.failure(err)
+		}
+		if !strings.Contains(fmt.Sprint(err), tc.want) {
+			t.Errorf("%s: got %v", name, err)
 		}
 	}
 }

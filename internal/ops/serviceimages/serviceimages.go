@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"devctl/api"
@@ -13,6 +15,7 @@ import (
 	"devctl/internal/image/bundle"
 	"devctl/internal/image/dockerfile"
 	"devctl/internal/image/pins"
+	"devctl/internal/kinds/services/containers"
 	"devctl/internal/ops"
 	"devctl/stacks"
 	"devctl/units"
@@ -30,8 +33,8 @@ type Store interface {
 	ImageCheck(ctx context.Context, ref string) (*api.HealthCheck, error)
 	// ImageVolumes returns the folders that an image on this machine names with VOLUME, sorted.
 	ImageVolumes(ctx context.Context, ref string) ([]string, error)
-	// ImageEntrypoint returns the entrypoint of an image on this machine.
-	ImageEntrypoint(ctx context.Context, ref string) ([]string, error)
+	// ImageProcess returns what an image on this machine runs.
+	ImageProcess(ctx context.Context, ref string) (images.Process, error)
 	// LeaseImages keeps other commands from removing images until Close.
 	LeaseImages(ctx context.Context, refs []string) error
 	// Builder describes what builds images on this machine.
@@ -50,7 +53,7 @@ type Store interface {
 	Close() error
 }
 
-// Inheritance gives services what their images declare: ports, a health check and volumes.
+// Inheritance gives services what their images declare: ports, a health check, volumes and facts about a database.
 type Inheritance struct {
 	Spec    *stacks.Spec
 	Running *api.Deployment            // may be nil
@@ -69,6 +72,9 @@ func (v Inheritance) Apply(ctx context.Context, services []api.Service, sources 
 		return nil, err
 	}
 	notes, err := v.addVolumes(ctx, services, sources)
+	if err == nil {
+		err = v.describeDatabases(ctx, services, sources)
+	}
 	v.keepOrders(services)
 	if len(guessed) > 0 {
 		notes = append(notes, "The ports of "+strings.Join(guessed, ", ")+": a preview does not build or pull images.")
@@ -90,25 +96,69 @@ func (v Inheritance) keepOrders(services []api.Service) {
 // checkReader returns the HEALTHCHECK of an image, and whether this machine has the image.
 type checkReader func(images.Service) (check *api.HealthCheck, known bool, err error)
 
-// storedChecks reads the images on this machine. If it may, it first builds a missing one.
+// storedChecks reads the images on this machine.
 func (v Inheritance) storedChecks(ctx context.Context) checkReader {
 	return func(image images.Service) (*api.HealthCheck, bool, error) {
-		if v.Store == nil {
-			return nil, false, nil
-		}
-		id, err := v.Store.ImageID(ctx, image.Ref)
-		if err == nil && id == "" {
-			if v.Build == nil {
-				return nil, false, nil
-			}
-			err = v.Build(image)
-		}
-		if err != nil {
+		if found, err := v.obtain(ctx, image); !found {
 			return nil, false, err
 		}
 		check, err := v.Store.ImageCheck(ctx, image.Ref)
 		return check, err == nil, err
 	}
+}
+
+// obtain reports whether this machine has an image. If it may, it first builds a missing one.
+func (v Inheritance) obtain(ctx context.Context, image images.Service) (found bool, _ error) {
+	if v.Store == nil {
+		return false, nil
+	}
+	id, err := v.Store.ImageID(ctx, image.Ref)
+	if err != nil || id != "" || v.Build == nil {
+		return id != "", err
+	}
+	err = v.Build(image)
+	return err == nil, err
+}
+
+// describeDatabases notes what the images of services with volumes say about their databases. That only matters for a change,
+// so the image of an unchanged service is not read.
+func (v Inheritance) describeDatabases(ctx context.Context, services []api.Service, sources []images.Service) error {
+	for i := range services {
+		s := &services[i]
+		if len(s.Volumes) == 0 || s.Trigger != nil || s.Origin == nil {
+			continue
+		}
+		s.Origin = new(*s.Origin) // the running deployment may share it
+
+		old := cmp.Or(v.Running.Service(s.Name), &api.Service{})
+		same := old.Image == s.Image
+		if same && old.Origin != nil {
+			s.Origin.Database = old.Origin.Database
+		}
+		if same && (s.Origin.Database != nil || sameProcess(*old, *s)) {
+			continue
+		}
+
+		found, err := v.obtain(ctx, sources[i])
+		if err != nil && !same { // otherwise, it is enough that the stack has the image
+			return err
+		}
+		if !found {
+			continue
+		}
+		process, err := v.Store.ImageProcess(ctx, s.Image)
+		if err != nil {
+			return err
+		}
+		s.Origin.Database = containers.DescribeImage(*s, slices.Concat(process.Entrypoint, process.Command), process.Environment)
+	}
+	return nil
+}
+
+// sameProcess reports whether two services start their image in the same way, on the same volumes.
+func sameProcess(a, b api.Service) bool {
+	return slices.Equal(a.Entrypoint, b.Entrypoint) && slices.Equal(a.Command, b.Command) &&
+		maps.Equal(a.Environment, b.Environment) && slices.Equal(a.Volumes, b.Volumes)
 }
 
 // inheritChecks gives services without a check that of their image. An unknown image is assumed to have the check of the running one.
@@ -156,11 +206,11 @@ func (v Inheritance) CheckWatchers(ctx context.Context, services []api.Service, 
 		if err := v.Build(sources[i]); err != nil {
 			return err
 		}
-		entrypoint, err := v.Store.ImageEntrypoint(ctx, s.Image)
+		process, err := v.Store.ImageProcess(ctx, s.Image)
 		if err != nil {
 			return err
 		}
-		if len(entrypoint) == 0 {
+		if len(process.Entrypoint) == 0 {
 			return ops.WithNext(fmt.Errorf("deploy service %s: it watches others, but has no program for the arguments of an event", s.Name),
 				"give the service a command, or its image an ENTRYPOINT; then %s", "deploy")
 		}

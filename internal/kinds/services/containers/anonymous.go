@@ -25,10 +25,10 @@ func VolumeFor(owner, folder string) string {
 
 // withRefills marks the anonymous volumes of a service that follow its image. Those of a database never do.
 func withRefills(s api.Service) api.Service {
-	databases := DatabaseVolumes(s)
 	s.Volumes = slices.Clone(s.Volumes)
 	for i, v := range s.Volumes {
-		s.Volumes[i].Refill = isAnonymous(s, v) && !v.NoCopy && v.Part == 0 && !slices.Contains(databases, v.Name)
+		_, isDatabase := DatabaseIn(s, v)
+		s.Volumes[i].Refill = isAnonymous(s, v) && !v.NoCopy && v.Part == 0 && (!isDatabase || v.ReadOnly)
 	}
 	return s
 }

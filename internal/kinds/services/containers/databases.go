@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -28,9 +29,10 @@ func DatabaseIn(s api.Service, v api.Volume) (Store, bool) {
 
 // StoreIn is like DatabaseIn, but also finds Git's repositories.
 func StoreIn(s api.Service, v api.Volume) (Store, bool) {
-	named, _ := EngineOf(s.Outline().Image)
+	named := namedEngine(s)
 	overlaps := func(folder string) bool { return within(v.Target, folder) || within(folder, v.Target) }
-	if data, set := s.Environment["PGDATA"]; set && (within(data, v.Target) || !path.IsAbs(data)) { // a placeholder may hide it
+	data := cmp.Or(s.Environment["PGDATA"], imageFacts(s).Directory)
+	if data != "" && (within(data, v.Target) || !path.IsAbs(data)) { // a placeholder may hide it
 		postgres, _ := EngineOf("postgres")
 		guessed := !path.IsAbs(data) && named.Name != postgres.Name && !slices.ContainsFunc(postgres.Folders, overlaps)
 		return Store{Engine: postgres, Volume: v, Folder: path.Clean(v.Target), guessed: guessed}, true
@@ -51,6 +53,64 @@ func StoreIn(s api.Service, v api.Volume) (Store, bool) {
 	return Store{}, false
 }
 
+// namedEngine returns the engine that the image of a service is named after. A build may only copy a client from its base, so
+// the base only counts if the built image starts the server.
+func namedEngine(s api.Service) Engine {
+	named, known := EngineOf(s.Outline().Image)
+	if pins := enginePins(s); !known && len(pins) > 0 && s.Origin.Database != nil && !s.Origin.Database.OtherCommand {
+		named, _ = EngineOf(pins[0].Name)
+	}
+	return named
+}
+
+// imageFacts returns what the image of a service says about its database, as far as that is known.
+func imageFacts(s api.Service) api.DatabaseImage {
+	if s.Origin == nil || s.Origin.Database == nil {
+		return api.DatabaseImage{}
+	}
+	return *s.Origin.Database
+}
+
+// DescribeImage returns what the config of a service's image says about a database, or nil if it has none.
+func DescribeImage(s api.Service, argv, environment []string) *api.DatabaseImage {
+	var facts api.DatabaseImage
+	for _, variable := range environment {
+		switch name, value, _ := strings.Cut(variable, "="); {
+		case name == "PG_MAJOR":
+			facts.Major = value
+		case name == "PGDATA" && path.IsAbs(value):
+			facts.Directory = value
+		}
+	}
+
+	name := "postgres"
+	if pins := enginePins(s); len(pins) > 0 {
+		name = pins[0].Name
+	} else if facts.Directory == "" {
+		return nil
+	}
+	engine, _ := EngineOf(name)
+	facts.OtherCommand = !engine.namesServer(api.Service{Command: argv})
+	return &facts
+}
+
+// namesServer reports whether the command of a service starts the engine's server, as far as its words say.
+func (e Engine) namesServer(s api.Service) bool {
+	argv := slices.Concat(s.Entrypoint, s.Command)
+	if len(argv) == 0 {
+		return !imageFacts(s).OtherCommand
+	}
+	return len(e.Servers) == 0 || isImagesScript(argv) || e.startsServer(argv)
+}
+
+// isUnused reports whether a service only has the store because of its image, as a container for dumps does. It names another
+// program, and its files give the data directory no volume: the image's VOLUME has, or this one is only next to it.
+func (db Store) isUnused(s api.Service) bool {
+	data := imageFacts(s).Directory
+	isBeside := data != "" && s.Environment["PGDATA"] == "" && !within(data, db.Volume.Target)
+	return len(enginePins(s)) > 0 && !db.namesServer(s) && (isAnonymous(s, db.Volume) || isBeside)
+}
+
 func within(inner, outer string) bool {
 	return strings.HasPrefix(path.Clean(inner)+"/", path.Clean(outer)+"/")
 }
@@ -58,7 +118,7 @@ func within(inner, outer string) bool {
 // Databases returns the volumes in which a service writes the files of a well-known database.
 func Databases(s api.Service) (all []Store) {
 	for _, v := range s.Volumes {
-		if store, found := DatabaseIn(s, v); found && !v.ReadOnly {
+		if store, found := DatabaseIn(s, v); found && !v.ReadOnly && !store.isUnused(s) {
 			all = append(all, store)
 		}
 	}

@@ -10,6 +10,8 @@ type Engine struct {
 	OwnFolders []string
 	// Servers are the programs that open these directories.
 	Servers []string
+	// DirectoryOption gives them another directory, or is "".
+	DirectoryOption string
 	// Passwords are the variables that only work on an empty directory. See IsPassword.
 	Passwords []string
 	// InitScripts means that its images fill an empty directory from scripts, and take any other one for complete.
@@ -26,50 +28,61 @@ type Engine struct {
 	Repositories bool
 }
 
+// mysqlPasswords are those of MySQL and MariaDB, whose images read each other's.
+var mysqlPasswords = []string{
+	"MYSQL_ROOT_PASSWORD", "MYSQL_PASSWORD",
+	"MARIADB_ROOT_PASSWORD", "MARIADB_PASSWORD", "MARIADB_ROOT_PASSWORD_HASH", "MARIADB_PASSWORD_HASH",
+}
+
 // engines is all that devctl knows about them. If no image decides, a directory belongs to the first that lists it.
 var engines = []Engine{
 	{
-		Name:        "PostgreSQL",
-		Images:      []string{"postgres", "postgresql", "postgis", "pgvector", "timescaledb"},
-		Folders:     []string{"/var/lib/postgresql", "/var/lib/pgsql", "/bitnami/postgresql"},
-		Servers:     []string{"postgres", "postmaster", "pg_ctl"},
-		Passwords:   []string{"POSTGRES_PASSWORD"},
-		InitScripts: true,
-		Client:      postgresClient,
-		Managed:     "postgres",
+		Name:            "PostgreSQL",
+		Images:          []string{"postgres", "postgresql", "postgis", "pgvector", "timescaledb", "timescaledb-ha"},
+		Folders:         []string{"/var/lib/postgresql", "/var/lib/pgsql", "/bitnami/postgresql", "/home/postgres/pgdata"},
+		Servers:         []string{"postgres", "postmaster", "pg_ctl"},
+		Passwords:       []string{"POSTGRES_PASSWORD", "POSTGRESQL_PASSWORD", "POSTGRESQL_POSTGRES_PASSWORD"},
+		DirectoryOption: "-D",
+		InitScripts:     true,
+		Client:          postgresClient,
+		Managed:         "postgres",
 	},
 	{
-		Name:        "MySQL",
-		Images:      []string{"mysql", "mysql-server", "percona", "percona-server"},
-		Folders:     []string{"/var/lib/mysql", "/bitnami/mysql"},
-		Servers:     []string{"mysqld", "mysqld_safe", "mariadbd", "mariadbd-safe"},
-		Passwords:   []string{"MYSQL_ROOT_PASSWORD", "MYSQL_PASSWORD", "MARIADB_ROOT_PASSWORD", "MARIADB_PASSWORD"},
-		InitScripts: true,
-		Client:      mysqlClient,
+		Name:            "MySQL",
+		Images:          []string{"mysql", "mysql-server", "percona", "percona-server"},
+		Folders:         []string{"/var/lib/mysql", "/bitnami/mysql"},
+		Servers:         []string{"mysqld", "mysqld_safe", "mariadbd", "mariadbd-safe"},
+		Passwords:       mysqlPasswords,
+		DirectoryOption: "--datadir",
+		InitScripts:     true,
+		Client:          mysqlClient,
 	},
 	{
-		Name:        "MariaDB",
-		Images:      []string{"mariadb"},
-		Folders:     []string{"/var/lib/mysql", "/bitnami/mariadb"},
-		Servers:     []string{"mariadbd", "mariadbd-safe", "mysqld", "mysqld_safe"},
-		Passwords:   []string{"MARIADB_ROOT_PASSWORD", "MARIADB_PASSWORD", "MYSQL_ROOT_PASSWORD", "MYSQL_PASSWORD"},
-		InitScripts: true,
-		Client:      mysqlClient,
+		Name:            "MariaDB",
+		Images:          []string{"mariadb"},
+		Folders:         []string{"/var/lib/mysql", "/bitnami/mariadb"},
+		OwnFolders:      []string{"/config"},
+		Servers:         []string{"mariadbd", "mariadbd-safe", "mysqld", "mysqld_safe"},
+		Passwords:       mysqlPasswords,
+		DirectoryOption: "--datadir",
+		InitScripts:     true,
+		Client:          mysqlClient,
 	},
 	{
-		Name:        "MongoDB",
-		Images:      []string{"mongo", "mongodb", "mongodb-community-server"},
-		Folders:     []string{"/var/lib/mongodb", "/data/db", "/data/configdb", "/bitnami/mongodb"},
-		OwnFolders:  []string{"/data"},
-		Servers:     []string{"mongod"},
-		Passwords:   []string{"MONGO_INITDB_ROOT_PASSWORD", "MONGODB_INITDB_ROOT_PASSWORD", "MONGODB_ROOT_PASSWORD"},
-		InitScripts: true,
-		Client:      mongoClient,
+		Name:            "MongoDB",
+		Images:          []string{"mongo", "mongodb", "mongodb-community-server"},
+		Folders:         []string{"/var/lib/mongodb", "/data/db", "/data/configdb", "/bitnami/mongodb"},
+		OwnFolders:      []string{"/data"},
+		Servers:         []string{"mongod"},
+		Passwords:       []string{"MONGO_INITDB_ROOT_PASSWORD", "MONGODB_INITDB_ROOT_PASSWORD", "MONGODB_ROOT_PASSWORD"},
+		DirectoryOption: "--dbpath",
+		InitScripts:     true,
+		Client:          mongoClient,
 	},
 	{
 		Name:       "Redis",
 		Images:     []string{"redis", "redis-stack", "redis-stack-server", "valkey", "keydb"},
-		Folders:    []string{"/var/lib/redis", "/var/lib/valkey", "/bitnami/redis"},
+		Folders:    []string{"/var/lib/redis", "/var/lib/valkey", "/bitnami/redis", "/bitnami/valkey", "/bitnami/keydb"},
 		OwnFolders: []string{"/data"},
 		Servers:    []string{"redis-server", "redis-stack-server", "valkey-server", "keydb-server"},
 		Client:     redisClient,
@@ -78,14 +91,14 @@ var engines = []Engine{
 	{
 		Name:       "Elasticsearch",
 		Images:     []string{"elasticsearch"},
-		Folders:    []string{"/var/lib/elasticsearch", "/usr/share/elasticsearch/data"},
+		Folders:    []string{"/var/lib/elasticsearch", "/usr/share/elasticsearch/data", "/bitnami/elasticsearch"},
 		Servers:    []string{"elasticsearch", "eswrapper"},
 		MapsMemory: true,
 	},
 	{
 		Name:       "OpenSearch",
 		Images:     []string{"opensearch"},
-		Folders:    []string{"/usr/share/opensearch/data"},
+		Folders:    []string{"/var/lib/opensearch", "/usr/share/opensearch/data", "/bitnami/opensearch"},
 		Servers:    []string{"opensearch"},
 		Passwords:  []string{"OPENSEARCH_INITIAL_ADMIN_PASSWORD"},
 		MapsMemory: true,
@@ -93,14 +106,14 @@ var engines = []Engine{
 	{
 		Name:    "Cassandra",
 		Images:  []string{"cassandra"},
-		Folders: []string{"/var/lib/cassandra"},
+		Folders: []string{"/var/lib/cassandra", "/bitnami/cassandra"},
 		Servers: []string{"cassandra"},
 		Client:  `client cqlsh; exec "$client" "$@"`,
 	},
 	{
 		Name:        "ClickHouse",
 		Images:      []string{"clickhouse", "clickhouse-server"},
-		Folders:     []string{"/var/lib/clickhouse"},
+		Folders:     []string{"/var/lib/clickhouse", "/bitnami/clickhouse"},
 		Servers:     []string{"clickhouse-server"},
 		InitScripts: true,
 		Client:      `client clickhouse-client; exec "$client" "$@"`, // it reads the server's variables itself
@@ -108,7 +121,7 @@ var engines = []Engine{
 	{
 		Name:           "RabbitMQ",
 		Images:         []string{"rabbitmq"},
-		Folders:        []string{"/var/lib/rabbitmq"},
+		Folders:        []string{"/var/lib/rabbitmq", "/bitnami/rabbitmq"},
 		Servers:        []string{"rabbitmq-server"},
 		Passwords:      []string{"RABBITMQ_DEFAULT_PASS"},
 		NamedAfterHost: true,
@@ -116,13 +129,14 @@ var engines = []Engine{
 	{
 		Name:      "InfluxDB",
 		Images:    []string{"influxdb"},
-		Folders:   []string{"/var/lib/influxdb", "/var/lib/influxdb2"},
-		Servers:   []string{"influxd"},
+		Folders:   []string{"/var/lib/influxdb", "/var/lib/influxdb2", "/var/lib/influxdb3", "/bitnami/influxdb"},
+		Servers:   []string{"influxd", "influxdb3"},
 		Passwords: []string{"DOCKER_INFLUXDB_INIT_PASSWORD", "INFLUXDB_ADMIN_PASSWORD"},
 	},
 	{
 		Name:       "Neo4j",
 		Images:     []string{"neo4j"},
+		Folders:    []string{"/bitnami/neo4j"},
 		OwnFolders: []string{"/data"},
 		Servers:    []string{"neo4j"},
 		Passwords:  []string{"NEO4J_AUTH"},
@@ -133,9 +147,14 @@ var engines = []Engine{
 		Servers:   []string{"sqlservr"},
 		Passwords: []string{"MSSQL_SA_PASSWORD", "SA_PASSWORD"},
 	},
-	{Name: "etcd", Images: []string{"etcd"}, Folders: []string{"/var/lib/etcd"}, Servers: []string{"etcd"}},
-	{Name: "Kafka", Images: []string{"kafka", "cp-kafka"}, Folders: []string{"/var/lib/kafka"}},
-	{Name: "CouchDB", Images: []string{"couchdb"}, Folders: []string{"/opt/couchdb/data"}, Servers: []string{"couchdb"}},
+	{Name: "etcd", Images: []string{"etcd"}, Folders: []string{"/var/lib/etcd", "/bitnami/etcd"}, Servers: []string{"etcd"}},
+	{Name: "Kafka", Images: []string{"kafka", "cp-kafka"}, Folders: []string{"/var/lib/kafka", "/bitnami/kafka"}},
+	{
+		Name:    "CouchDB",
+		Images:  []string{"couchdb"},
+		Folders: []string{"/opt/couchdb/data", "/bitnami/couchdb"},
+		Servers: []string{"couchdb"},
+	},
 	{Name: "CockroachDB", Images: []string{"cockroach"}, Folders: []string{"/cockroach/cockroach-data"}},
 	{
 		Name:         "Gitea",

@@ -1,6 +1,10 @@
 package containers
 
 import (
+	"cmp"
+	"path"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,7 +22,12 @@ type Server struct {
 // ServersAmong returns one for each volume with a database. Other services may only dump or copy its files.
 func ServersAmong(services []api.Service) (all []Server) {
 	rank := func(s Server) []int {
-		return []int{kind.Bit(len(enginePins(s.Service)) == 0), kind.Bit(len(s.Service.Ports) == 0)}
+		return []int{
+			kind.Bit(len(enginePins(s.Service)) == 0),
+			kind.Bit(!s.namesServer(s.Service)),
+			kind.Bit(len(s.Service.Ports) == 0),
+			len(s.Service.DependsOn),
+		}
 	}
 
 	for _, s := range services {
@@ -39,15 +48,53 @@ func ServersAmong(services []api.Service) (all []Server) {
 	return all
 }
 
-// isLikely reports whether the service seems to run the engine. An unknown image must have the volume right at a
-// directory that only this engine uses: apps have their own files in /opt or /data/db too.
+// isLikely reports whether the service seems to run the engine. A well-known image does, whatever its command is. An unknown
+// one must have the volume right at a directory that only this engine uses: apps have their own files in /opt or /data/db too.
 func (s Server) isLikely() bool {
-	argv := slices.Concat(s.Service.Entrypoint, s.Service.Command)
-	runsEngine := len(argv) == 0 || len(s.Servers) == 0 || isImagesScript(argv) || s.startsServer(argv)
-	if s.Service.Trigger != nil || !runsEngine {
+	switch {
+	case s.Service.Trigger != nil:
 		return false
+	case len(enginePins(s.Service)) > 0:
+		return true
 	}
-	return len(enginePins(s.Service)) > 0 || !s.guessed && !within(s.Folder, "/data")
+	return s.namesServer(s.Service) && !s.guessed && !within(s.Folder, "/data")
+}
+
+// VolumeOf returns the name of the volume of one instance.
+func (s Server) VolumeOf(number int) string {
+	if s.Volume.PerInstance {
+		return api.InstanceVolume(s.Volume.Name, number)
+	}
+	return s.Volume.Name
+}
+
+// Directory returns where the server keeps its files, relative to its volume, or "" if that is unknown. pgdata is the value of
+// the service's variable PGDATA.
+func (s Server) Directory(pgdata string) string {
+	argv := slices.Concat(s.Service.Entrypoint, s.Service.Command)
+	dir := optionIn(argv, s.DirectoryOption)
+	switch {
+	case dir != "":
+	case s.Managed == "postgres":
+		dir = cmp.Or(pgdata, imageFacts(s.Service).Directory)
+	case s.Folder != "/data" && within(s.Folder, s.Volume.Target):
+		dir = s.Folder
+	}
+	if !path.IsAbs(dir) {
+		return ""
+	}
+
+	relative, _ := filepath.Rel(s.Volume.Target, dir) // both are absolute
+	return relative
+}
+
+// optionIn returns the value of an option in a command, which may be a shell script, or "".
+func optionIn(argv []string, option string) string {
+	words := strings.Fields(strings.ReplaceAll(strings.Join(argv, " "), "=", " "))
+	if at := slices.Index(words, option); at >= 0 && at+1 < len(words) {
+		return strings.Trim(words[at+1], `"';`)
+	}
+	return ""
 }
 
 // enginePins returns the images of well-known engines that a service runs, or is built from.
@@ -64,14 +111,15 @@ func enginePins(s api.Service) []api.Pin {
 
 // EngineImage says which program opens the files of a database.
 type EngineImage struct {
-	Name    string `json:"name,omitempty"` // such as mysql:8.4; a build has that of its engine's image, or none
-	Content string `json:"content"`        // identifies the whole image, under any name of its service
-	Base    string `json:"base,omitempty"` // identifies the engine's image in it, if that is a well-known one
+	Name    string `json:"name,omitempty"`  // such as mysql:8.4; a build has that of its engine's image, or none
+	Content string `json:"content"`         // identifies the whole image, under any name of its service
+	Base    string `json:"base,omitempty"`  // identifies the engine's image in it, if that is a well-known one
+	Major   string `json:"major,omitempty"` // of PostgreSQL, if the image says it
 }
 
 // EngineImageOf returns that of a service.
 func EngineImageOf(s api.Service) EngineImage {
-	out := EngineImage{Content: s.Image[strings.LastIndex(s.Image, ":")+1:]}
+	out := EngineImage{Content: s.Image[strings.LastIndex(s.Image, ":")+1:], Major: imageFacts(s).Major}
 	if s.Origin == nil || s.Origin.Image != nil {
 		out.Name = s.Outline().Image
 	}
@@ -96,16 +144,28 @@ func (i EngineImage) String() string {
 	return i.Name
 }
 
-// withFirstStarts returns services whose units note when they fill an empty volume from scripts.
-func withFirstStarts(services []api.Service) []api.Service {
-	scripted := lists.Filter(ServersAmong(services), func(s Server) bool { return s.InitScripts })
-	return lists.Map(services, func(s api.Service) api.Service {
-		s.Volumes = slices.Clone(s.Volumes)
-		for i, v := range s.Volumes {
-			s.Volumes[i].Scripted = slices.ContainsFunc(scripted, func(server Server) bool {
-				return server.Service.Name == s.Name && server.Volume.Name == v.Name
-			})
+// majorInTag finds the major version in names such as postgres:17.2-alpine and timescaledb:2.19-pg17.
+var majorInTag = regexp.MustCompile(`(?:(?:^|/)(?:postgres|postgresql|postgis):|:(?:.*-)?pg)(9\.\d|[1-9]\d)(?:\D|$)`)
+
+// PostgresMajor returns the major version of PostgreSQL in the image, or "" if it is unknown.
+func (i EngineImage) PostgresMajor() string {
+	if found := majorInTag.FindStringSubmatch(i.Name); i.Major == "" && found != nil {
+		return found[1]
+	}
+	return i.Major
+}
+
+// setupOf returns how the node of an instance sees its init scripts, or nil if it has none.
+func setupOf(all []Server, service string, number int) *api.Setup {
+	var setup api.Setup
+	for _, s := range all {
+		if s.Service.Name == service && s.InitScripts {
+			setup.Volumes = append(setup.Volumes, s.VolumeOf(number))
+			setup.Servers = s.Servers
 		}
-		return s
-	})
+	}
+	if len(setup.Volumes) == 0 {
+		return nil
+	}
+	return &setup
 }

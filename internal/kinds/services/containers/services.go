@@ -30,7 +30,6 @@ func place(d api.Target, current []api.Assignment) []kind.Unit {
 	d.Services = redishost.Connect(d)
 	d.Services = lists.Map(d.Services, withURL)
 	d.Services = lists.Map(d.Services, withRefills)
-	d.Services = withFirstStarts(d.Services)
 
 	p := capacity.Schedule(d, current)
 	all := p.Instances
@@ -42,9 +41,11 @@ func place(d api.Target, current []api.Assignment) []kind.Unit {
 	}
 
 	watchers, watching := redishost.Sentinels(d, current)
+	servers := ServersAmong(d.Services)
 	var instances []kind.Unit
 	for _, i := range own {
 		i.Reach.Folders = api.FolderNames(i.Service)
+		i.Reach.Setup = setupOf(servers, i.Service.Name, i.Number)
 		unit := units.Instance(i.Service, i.Node.Address, i.Reach)
 		reason := fmt.Sprintf("instance %d of %d", i.Number, i.Service.Instances)
 		instances = append(instances, kind.Unit{Assignment: i.Assignment(unit, files(d, i, unit.Name)), Image: i.Service.Image, Reason: reason})
@@ -104,5 +105,5 @@ func files(d api.Target, i scheduler.Instance, unit string) []api.File {
 		f.Path = path.Join(api.ServicesDir, unit, units.InstanceFile(n))
 		out = append(out, f)
 	}
-	return slices.Concat(out, units.TextFiles(i.Service.Process, unit), units.HealthFiles(i.Service, unit))
+	return slices.Concat(out, units.TextFiles(i.Service.Process, unit), units.HealthFiles(i.Service, i.Reach.Setup, unit))
 }
