@@ -95,6 +95,8 @@ type Commit struct {
 	Dirty bool   `json:"dirty,omitempty"` // tracked files had uncommitted changes
 	// Time is when it was committed. It tells the order of two commits where a clone lacks the history.
 	Time time.Time `json:"time,omitzero"`
+	// Tree is git's hash of its files. A squash merge often keeps it.
+	Tree string `json:"tree,omitempty"`
 }
 
 // String returns the short hash as `git describe --dirty` does, or "" for an unknown commit.
@@ -112,7 +114,10 @@ func CommitIn(query url.Values) Commit {
 	if !commitHash.MatchString(query.Get("head")) {
 		return Commit{}
 	}
-	return Commit{Hash: query.Get("head"), Dirty: query.Get("dirty") == "true", Time: parseSeconds(query.Get("time"))}
+	return Commit{
+		Hash: query.Get("head"), Dirty: query.Get("dirty") == "true", Time: parseSeconds(query.Get("time")),
+		Tree: commitHash.FindString(query.Get("tree")),
+	}
 }
 
 func (c Commit) addTo(query url.Values) {
@@ -123,6 +128,9 @@ func (c Commit) addTo(query url.Values) {
 	query.Set("dirty", strconv.FormatBool(c.Dirty))
 	if !c.Time.IsZero() {
 		query.Set("time", strconv.FormatInt(c.Time.Unix(), 10))
+	}
+	if c.Tree != "" {
+		query.Set("tree", c.Tree)
 	}
 }
 
