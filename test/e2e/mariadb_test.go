@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"devctl/api"
+	"devctl/test/poll"
 	"devctl/test/program"
 )
 
@@ -24,6 +25,7 @@ func TestOwnDatabase(t *testing.T) {
 	}
 
 	s.step(t, "a first start that is cut short", db.firstStartIsCutShort)
+	s.step(t, "a crash", db.returnsAfterACrash)
 	s.step(t, "a second server", db.refusesASecondServer)
 	s.step(t, "a new image and the way back", db.upgradeAndReturn)
 	s.step(t, "a new password", db.changePassword)
@@ -87,6 +89,21 @@ func (db *mariadb) firstStartIsCutShort(t *testing.T, s *stack) {
 	db.expect(t, s, "old", "1")
 }
 
+func (db *mariadb) returnsAfterACrash(t *testing.T, s *stack) {
+	db.sql(t, s, "CREATE TABLE sessions (id INT) ENGINE=MEMORY; INSERT INTO sessions VALUES (1)")
+	docker(t, "exec", node(t, s.status(t), "worker-1").ID, "pkill", "-KILL", "-x", "mariadbd")
+	poll.Until(t, "MariaDB has restarted", func() error {
+		r := s.run(t, "service", "connect", "db", "--skip-column-names", "-e", "SELECT COUNT(*) FROM sessions")
+		if strings.TrimSpace(r.stdout) != "0" { // a restart empties the table
+			return fmt.Errorf("got %+v", r)
+		}
+		return nil
+	})
+
+	s.must(t, "deploy")
+	db.expect(t, s, "old", "1")
+}
+
 func (db *mariadb) refusesASecondServer(t *testing.T, s *stack) {
 	s.refusesWith(t, "a second server there would lose data", "run", "db", "--", "mariadbd")
 	s.must(t, "run", "db", "--", "mariadb-dump", "--version")
@@ -135,6 +152,15 @@ func (db *mariadb) changePassword(t *testing.T, s *stack) {
 
 	db.sql(t, s, "ALTER USER root@localhost IDENTIFIED BY 'second-password'")
 	s.must(t, "service", "allow", "db", "new-password")
+
+	db.web = "'false'"
+	db.write(t, s)
+	if r := s.run(t, "deploy"); r.code == 0 {
+		t.Fatalf("a client that crashes was deployed: %+v", r)
+	}
+	db.expect(t, s, "old", "2") // the rollback has kept the new password
+
+	db.web = "sleep infinity"
+	db.write(t, s)
 	s.must(t, "deploy")
-	db.expect(t, s, "old", "2")
 }
