@@ -18,3 +18,12 @@ func ObstaclesFor(who owner.Owner, d api.Target, current []api.Assignment, worke
 	}
 	return append(found, kinds.Reserved(who, d, worked)...)
 }
+
+// Added returns those of a change's obstacles that the stack does not have before it. A refusal would not remove the
+// others, and would keep users from stopping, repairing or rolling back any service.
+func Added(obstacles []string, before api.Target, current []api.Assignment) []string {
+	if len(obstacles) == 0 {
+		return nil
+	}
+	return lists.Without(obstacles, Obstacles(before, current))
+}

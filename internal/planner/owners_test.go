@@ -41,3 +41,30 @@ func TestObstaclesOfOtherOwners(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAddedObstaclesStopAChange(t *testing.T) {
+	t.Parallel()
+	with := func(services ...api.Service) api.Target {
+		d := running(2, services...)
+		d.Volumes = map[string]string{"pages": "worker-9"}
+		return d
+	}
+	stranded := withVolume(service("wiki", 1), "pages")
+	before := with(service("shop", 1), stranded)
+
+	for name, c := range map[string]struct {
+		after api.Target
+		want  []string
+	}{
+		"another service changes": {after: with(service("shop", 2), stranded)},
+		"another service needs the volume": {
+			after: with(withVolume(service("shop", 1), "pages"), stranded),
+			want:  []string{"shop needs volume pages, which is on worker-9, and that would leave the stack"},
+		},
+	} {
+		found := Obstacles(c.after, nil)
+		if got := Added(found, before, nil); !slices.Equal(got, c.want) || len(found) != len(c.want)+1 {
+			t.Errorf("%s: of %q, it adds %q", name, found, got)
+		}
+	}
+}

@@ -138,7 +138,8 @@ func checkMove(s state.State, req api.MoveRequest) error {
 		}
 	}
 
-	if obstacles := planner.Obstacles(after, s.Assignments); len(obstacles) > 0 {
+	found := planner.Obstacles(after, s.Assignments)
+	if obstacles := planner.Added(found, s.Target(), s.Assignments); len(obstacles) > 0 {
 		return errors.New(strings.Join(obstacles, "\n  "))
 	}
 	return nil

@@ -33,6 +33,9 @@ func compareFor(who owner.Owner, wish api.Deployment, environments []api.Environ
 
 	r := outline(who, want, now)
 	r.Obstacles = planner.ObstaclesFor(who, want, now.Assignments, now.Worked)
+	if now.Deployment != nil {
+		r.Obstacles = planner.Added(r.Obstacles, planner.NewTarget(*now.Deployment, now), now.Assignments)
+	}
 	r.Operations = operationsFor(want, now)
 	// With another devctl, each owner's units may change.
 	if r.Shared && want.Images == now.Deployment.Images {
