@@ -38,6 +38,20 @@ type filling struct {
 	Image string     `json:"image"` // empty during a refill
 	Files imageFiles `json:"files"`
 	Next  imageFiles `json:"next,omitzero"` // what that refill brings
+	// Earlier are the last images that have started with the volume before, the oldest first.
+	Earlier []string `json:"earlier,omitempty"`
+}
+
+// maxEarlier limits filling.Earlier.
+const maxEarlier = 50
+
+// started returns the last images that have started with the volume.
+func (f filling) started() []string {
+	all := lists.Without(f.Earlier, []string{f.Image})
+	if f.Image != "" {
+		all = append(all, f.Image)
+	}
+	return all[max(0, len(all)-maxEarlier):]
 }
 
 // imageFiles are the entries of an image's folder, by their names in it.
@@ -52,7 +66,8 @@ type imageFile struct {
 	Stamp string `json:"stamp,omitempty"`
 }
 
-// Run changes nothing, and fails, if the service has written to a file that the image changes too.
+// Run changes nothing, and fails, if the service has written to a file that the image changes too. An image
+// that has run with the volume before does not fail: it gets the volume as it is, because a rollback must start.
 func (r Refill) Run(ctx context.Context, log *slog.Logger) error {
 	top := units.VolumeFolder(r.Volume)
 	unlock, err := lockFolder(ctx, filepath.Dir(top))
@@ -136,15 +151,20 @@ func (r Refill) from(image, top string, last *filling, m merger) error {
 		return jsonfile.Write(fillingOf(top), done)
 	}
 
+	done.Earlier = last.started()
 	have := m.filledWith(*last)
 	names := lists.Keys(have, next)
 	changed := lists.Filter(names, func(name string) bool { return !have[name].like(next[name].entry) })
-	if err := r.check(m, changed, have, next); err != nil {
+	switch err := r.check(m, changed, have, next); {
+	case err != nil && slices.Contains(done.Earlier, r.Image):
+		m.log.Warn("the volume keeps the files of a later image", "reason", err)
+		return nil
+	case err != nil:
 		return err
 	}
 
 	if len(changed) > 0 {
-		if err := jsonfile.Write(fillingOf(top), filling{Files: have, Next: next}); err != nil {
+		if err := jsonfile.Write(fillingOf(top), filling{Files: have, Next: next, Earlier: done.Earlier}); err != nil {
 			return err
 		}
 	}

@@ -94,6 +94,26 @@ func TestRefill(t *testing.T) {
 	}
 }
 
+func TestRollbackStartsAfterANewVersionHasWritten(t *testing.T) {
+	t.Parallel()
+	v := &anonymous{t: t, top: filepath.Join(t.TempDir(), "_data")}
+	first := tree{"a": "1", "db": "seed"}
+	served := imageWith(t, first)
+	must(t, v.start(served))
+	first.write(t, v.top)
+
+	must(t, v.start(imageWith(t, tree{"a": "2", "db": "other"})))
+	tree{"db": "own"}.write(t, v.top)
+	for range 2 { // also after a reboot
+		must(t, v.start(served))
+		v.expect(tree{"a": "2", "db": "own"})
+	}
+
+	if v.start(imageWith(t, tree{"a": "3", "db": "third"})) == nil {
+		t.Error("a new image has started without its files")
+	}
+}
+
 func TestRollbackAfterAnInterruptedRefill(t *testing.T) {
 	t.Parallel()
 	first := tree{"a": "1", "b": "1", "gone": "1"}
