@@ -14,6 +14,7 @@ import (
 	"devctl/internal/controller/runs"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
+	"devctl/internal/kinds/postgres/postgresservers"
 	"devctl/internal/kinds/redis/redisservers"
 	"devctl/units"
 )
@@ -206,5 +207,88 @@ func TestShortages(t *testing.T) {
 		withPostgres(&s, api.CopyPrimary)
 		c.report(controllertest.Record(&s, "worker-1"))
 		expectConditions(t, name, statusAfter(s, 0), c.want...)
+	}
+}
+
+func TestStartOfAMember(t *testing.T) {
+	t.Parallel()
+	s := serving()
+	narrate := func(after time.Duration) {
+		_, s.Told = events.Narrate(s, statusAfter(s, after), nil, controllertest.Noon.Add(after))
+	}
+	server := api.RedisServer{Name: "cache", Port: 30000, Memory: 1 << 20, Created: controllertest.Noon}
+	if err := redisservers.Key.Decode(s.Values, []byte(state.Encode(map[string][]api.RedisServer{"all": {server}}))); err != nil {
+		t.Fatal(err)
+	}
+	settle(&s)
+	a, _ := lists.Find(s.Assignments, func(a api.Assignment) bool { return a.Service == server.Service() })
+	expect := func(when string, after time.Duration, want api.Code) {
+		t.Helper()
+		got := statusAfter(s, after).Conditions
+		if len(got) != 1 || got[0].Code != want || got[0].Unit != a.Unit {
+			t.Errorf("%s, the conditions are %+v, want %s", when, got, want)
+		}
+	}
+
+	report(&s, a.Node, a.Unit, "activating", "start")
+	narrate(0)
+	expect("during its first start", 0, api.CodeInstanceChanging)
+	expect("when that hangs", 11*time.Minute, api.CodeInstanceFailing)
+
+	report(&s, a.Node, a.Unit, "active", "running")
+	narrate(time.Minute)
+	report(&s, a.Node, a.Unit, "activating", "start")
+	narrate(time.Minute)
+	expect("when it starts again without a reason", time.Minute, api.CodeInstanceFailing)
+	controllertest.Record(&s, a.Node).Started = controllertest.Noon
+	expect("when its node boots", time.Minute, api.CodeInstanceChanging)
+
+	report(&s, a.Node, a.Unit, "activating", "auto-restart")
+	narrate(time.Minute)
+	report(&s, a.Node, a.Unit, "activating", "start")
+	expect("between two crashes", time.Minute, api.CodeInstanceFailing)
+}
+
+func TestStartOfANode(t *testing.T) {
+	t.Parallel()
+	s := serving()
+	controllertest.Record(&s, "worker-2").Started = controllertest.Noon
+	s.Units["worker-2"][units.AgentName] = api.UnitStatus{Name: units.AgentName, Active: "activating", Sub: "start"}
+	expectConditions(t, "at boot", statusAfter(s, time.Second), "progress unit-changing worker-2")
+	expectConditions(t, "when it hangs", statusAfter(s, 3*time.Minute), "degraded unit-failing worker-2")
+
+	report(&s, "worker-2", units.AgentName, "activating", "auto-restart")
+	expectConditions(t, "after a crash", statusAfter(s, time.Second), "degraded unit-failing worker-2")
+}
+
+func TestStartOfPostgres(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		age     time.Duration
+		founder int
+		states  []string
+		want    api.Verdict
+	}{
+		"its first start":       {time.Second, 1, []string{api.CopyDown, api.CopyDown}, api.VerdictHealthy},
+		"its first replica":     {time.Minute, 0, []string{api.CopyPrimary, api.CopySyncing}, api.VerdictHealthy},
+		"its first start hangs": {6 * time.Minute, 1, []string{api.CopySyncing, api.CopySyncing}, api.VerdictDegraded},
+		"it loses a member":     {time.Minute, 0, []string{api.CopyPrimary, api.CopyDown}, api.VerdictDegraded},
+	} {
+		s := serving()
+		withPostgres(&s, c.states...)
+		server := &postgresservers.Key.In(s.Values).All[0]
+		server.Created = controllertest.Noon.Add(-c.age)
+		server.Founder = c.founder
+		server.Archive = "first"
+		server.Databases = []api.PostgresDatabase{{Name: "shop"}}
+		if c.founder == 0 {
+			server.Databases[0].Archive = server.Archive
+		}
+		postgresservers.Key.Set(s.Values, postgresservers.List{All: []postgresservers.Server{*server}})
+		settle(&s)
+
+		if st := statusAfter(s, 0); st.Verdict != c.want {
+			t.Errorf("%s: the stack is %s: %q", name, st.Verdict, st.Problems)
+		}
 	}
 }

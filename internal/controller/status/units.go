@@ -15,6 +15,9 @@ import (
 // most units unlimited time.
 const plannedTime = 10 * time.Minute
 
+// bootTime is how long the units of a node may start after its agent.
+const bootTime = 2 * time.Minute
+
 // unitCheck finds the units on live nodes that do not run as assigned.
 type unitCheck struct {
 	state.State
@@ -50,24 +53,28 @@ func (s unitCheck) unready(n api.NodeRecord) (out api.Conditions) {
 		if u.Cause != "" {
 			message = "on " + n.Name + ", " + u.Cause
 		}
-		out = append(out, s.condition(n.Name, u.Name, s.isChanging(n.Name, u), message))
+		out = append(out, s.condition(n.Name, u.Name, s.isChanging(n, u), message))
 	}
 	return out
 }
 
 // isChanging reports whether a unit that does not work only starts, stops or reloads as planned.
-func (s unitCheck) isChanging(node string, u api.UnitStatus) bool {
-	a, assigned := s.assigned[[2]string{node, u.Name}]
+func (s unitCheck) isChanging(n api.NodeRecord, u api.UnitStatus) bool {
+	a, assigned := s.assigned[[2]string{n.Name, u.Name}]
+	booting := s.now.Sub(s.Now(n.Name, n.Started)) < bootTime
+	hasRun := s.Told.Units[n.Name+"/"+u.Name] == state.ToldUnit{Hash: a.Hash, Active: true}
+	isMember := kinds.PartOf(a) > 0 || kinds.Independent(a.Service)
+
 	switch {
 	case u.Reloading():
 		return true
 	case u.Hash == "": // it belongs to the machine, and no deployment changes it
-		return false
+		return booting && u.Active == "activating" && !u.Failed()
 	case !assigned: // it is being removed
 		return !u.Failed()
 	case u.Failed(), u.Crashes > 0, s.Fails(a):
 		return false
-	case kinds.PartOf(a) > 0 || kinds.Independent(a.Service): // a database lacks a member meanwhile
+	case isMember && hasRun && !booting: // no change has asked for this, and a database lacks a member meanwhile
 		return false
 	}
 	return u.Active == "activating" || u.Active == "deactivating" || u.Hash != a.Hash

@@ -3,6 +3,7 @@ package postgresservers
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
@@ -22,7 +23,7 @@ func status(v kind.View) (st kind.Status) {
 			continue
 		}
 		subject := "PostgreSQL server " + s.Name
-		st.Add(s.conditions()...)
+		st.Add(s.conditions(s.isStarting(v))...)
 
 		primary, leads := s.Primary()
 		if !leads || slices.ContainsFunc(s.Copies, lags) {
@@ -60,12 +61,30 @@ func (s Server) incomplete(problem string) api.Condition {
 	return condition(api.CodePostgresIncomplete, s.Name, "%s", problem).WithNext("see why: devctl logs %s", s.Service())
 }
 
+// firstStart is how long a new server may take until all its members are in sync.
+const firstStart = 5 * time.Minute
+
+// isStarting reports whether a new server only lacks what its first start still brings.
+func (s Server) isStarting(v kind.View) bool {
+	isNew := slices.ContainsFunc(s.Copies, func(c api.PostgresCopy) bool {
+		node, live := v.Node(c.Node)
+		return live && node.LastHeartbeat.Sub(s.Created) < firstStart
+	})
+	hasServed := slices.ContainsFunc(s.Databases, func(db api.PostgresDatabase) bool { return s.HasDatabase(db.Name) })
+	hasLoss := slices.ContainsFunc(s.Copies, func(c api.PostgresCopy) bool { return c.State == api.CopyDown })
+	return isNew && !(hasServed && hasLoss)
+}
+
 // conditions returns what a server lacks, and what its last inspection has found.
-func (s Server) conditions() (out api.Conditions) {
+func (s Server) conditions(starting bool) (out api.Conditions) {
 	switch problem := s.Problem(); {
 	case s.Down():
 		way := postgres.WayToPrimary(s.PostgresServer, postgres.Devctl)
 		out = append(out, condition(api.CodePostgresDown, s.Name, "%s", problem).WithNext("%s", way))
+	case problem != "" && starting:
+		c := condition(api.CodePostgresIncomplete, s.Name, "%s", problem)
+		c.Severity = api.SeverityProgress
+		out = append(out, c)
 	case problem != "":
 		out = append(out, s.incomplete(problem))
 	}
