@@ -44,6 +44,8 @@ const (
 	reporting = `devctl_planned_work`
 	// silentAgents are the nodes that give no metrics.
 	silentAgents = `up{job="devctl-node"} == 0`
+	// silentInstances are the instances of services that should give metrics, and give none.
+	silentInstances = `up{job="` + api.JobServices + `"} == 0`
 	// temporary finds the services that raise no alarms, also while no controller reports them.
 	temporary = `last_over_time(devctl_service_temporary[1h])`
 )
@@ -108,11 +110,16 @@ var queries = []builtInRule{
 	},
 	{
 		Rule: Rule{Name: "MetricsMissing", Severity: api.SeverityWarning, For: 5 * time.Minute,
-			Expr: `max by (node) (` + silentAgents + `) and on (node) devctl_node_up == 1`,
-			Summary: "{{ $labels.node }} runs but gives no metrics, so its alarms cannot fire; " +
-				"see why: devctl logs {{ $labels.node }} devctl-agent"},
-		labels: "node",
-		unseen: `and on (node) ` + silentAgents,
+			// A service that lacks an instance has its own alarm.
+			Expr: `(max by (node) (` + silentAgents + `) and on (node) devctl_node_up == 1)` +
+				` or (max by (service) (` + silentInstances + ` unless on (node) ` + silentAgents + `)` +
+				` and on (service) devctl_service_instances_ready >= (devctl_service_instances > 0))`,
+			Summary: "{{ with $labels.service }}{{ . }} runs but gives no metrics, so its alarms can neither start nor end; " +
+				"check its x-devctl.metrics, and see: devctl logs {{ . }}" +
+				"{{ else }}{{ $labels.node }} runs but gives no metrics, so its alarms cannot fire; " +
+				"see why: devctl logs {{ $labels.node }} devctl-agent{{ end }}"},
+		labels: "node, service",
+		unseen: `and on (node, service) (` + silentAgents + ` or max by (service) (` + silentInstances + `))`,
 	},
 	{
 		Rule: Rule{Name: "ReloadFails", Severity: api.SeverityWarning, For: 2 * time.Minute,

@@ -73,8 +73,9 @@ func Rules(d api.Deployment) string {
 		b.WriteString(r.complete().group(d.Stack, 0, r.linger(), ", "+labelMessage+`: ""`))
 	}
 	for _, r := range own {
-		b.WriteString(r.group(d.Stack, maxResults, 0, ""))
+		b.WriteString(r.holding().group(d.Stack, maxResults, 0, ", "+labelUnseen+`: ""`))
 	}
+	b.WriteString(sourcesGroup(own))
 	return b.String()
 }
 
@@ -90,6 +91,8 @@ const groupText = `  - name: %[11]s
         annotations: {summary: %[8]s}
 `
 
+func (r Rule) summary() string { return cmp.Or(r.Summary, r.Name+" has the value {{ $value }}") }
+
 // group returns the rule as a group. A rule that waits anyway is evaluated less often. A limit of 0 means none.
 func (r Rule) group(stack string, limit int, linger time.Duration, moreLabels string) string {
 	interval := 30 * time.Second
@@ -104,7 +107,6 @@ func (r Rule) group(stack string, limit int, linger time.Duration, moreLabels st
 	if r == watchdog { // the ping's group has its name
 		name = "devctl watchdog"
 	}
-	summary := cmp.Or(r.Summary, r.Name+" has the value {{ $value }}")
 	return fmt.Sprintf(groupText, quote(r.Name), interval.Seconds(), limit, quote(r.Expr), r.For.Seconds(),
-		quote(r.Severity), quote(stack), quote(summary), linger.Seconds(), moreLabels, quote(name))
+		quote(r.Severity), quote(stack), quote(r.summary()), linger.Seconds(), moreLabels, quote(name))
 }

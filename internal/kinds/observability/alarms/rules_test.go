@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"devctl/api"
 	"devctl/test/program"
@@ -40,6 +41,10 @@ func TestRules(t *testing.T) {
 	}
 	set(d, SettingRules, []Rule{{
 		Name: "Own", Expr: "queue # a comment\n> 5", Severity: "warning", Summary: `"{{ $labels.name }}": {{ $value }} ${secret:redis-app} \ #`,
+	}, {
+		Name: "QueueLong", Expr: "max by (queue) (jobs_waiting) > 1000", For: time.Minute, Severity: "critical", Summary: "{{ $value }} wait",
+	}, {
+		Name: "Busy", Expr: "threads > 10", Severity: "warning",
 	}})
 	if strings.Contains(Rules(d.Deployment), "${") {
 		t.Error("the agent would put a secret into the rules")

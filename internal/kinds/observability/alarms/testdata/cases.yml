@@ -132,6 +132,68 @@ tests:
           - exp_labels: {stack: team, severity: critical, kind: redis, name: cache}
             exp_annotations: {summary: 'No data shows that it has ended; see why: devctl status'}
       - {alertname: NoPrimary, eval_time: 12m}
+  - name: an own alarm waits for the metrics of its service, and of no other
+    interval: 1m
+    input_series:
+      - {series: 'jobs_waiting{job="devctl-service",service="jobs",instance="jobs-1",queue="mail"}', values: 2000x3 stale _x15 5x3}
+      - {series: 'up{job="devctl-service",service="jobs",instance="jobs-1",node="a"}', values: 1x3 0x15 1x3}
+      - {series: 'up{job="devctl-service",service="wiki",instance="wiki-1",node="a"}', values: 0x23}
+      - {series: 'devctl_service_instances{service="jobs"}', values: 1x23}
+      - {series: 'devctl_service_instances_ready{service="jobs"}', values: 1x23}
+      - {series: 'devctl_service_instances{service="wiki"}', values: 1x23}
+      - {series: 'devctl_service_instances_ready{service="wiki"}', values: 0x23}
+    alert_rule_test:
+      - alertname: QueueLong
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical, queue: mail}
+            exp_annotations: {summary: '2000 wait'}
+      - alertname: QueueLong
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical, queue: mail}
+            exp_annotations: {summary: 'No data shows that it has ended; see why: devctl status'}
+      - alertname: MetricsMissing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, service: jobs}
+            exp_annotations:
+              summary: 'jobs runs but gives no metrics, so its alarms can neither start nor end; check its x-devctl.metrics, and see: devctl logs jobs'
+      - {alertname: QueueLong, eval_time: 20m}
+      - {alertname: MetricsMissing, eval_time: 20m}
+  - name: an own alarm waits for a service that is down, and ends when a user stops it
+    interval: 1m
+    input_series:
+      - {series: 'jobs_waiting{job="devctl-service",service="jobs",instance="jobs-1",queue="mail"}', values: 2000x3 stale}
+      - {series: 'up{job="devctl-service",service="jobs",instance="jobs-1"}', values: 1x3 stale}
+      - {series: 'devctl_service_instances{service="jobs"}', values: 1x9 0x3}
+      - {series: 'devctl_service_instances_ready{service="jobs"}', values: 1x3 0x9}
+    alert_rule_test:
+      - alertname: QueueLong
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: critical, queue: mail}
+            exp_annotations: {summary: 'No data shows that it has ended; see why: devctl status'}
+      - {alertname: QueueLong, eval_time: 10m}
+  - name: own alarms only wait for the instance that they name
+    interval: 1m
+    input_series:
+      - {series: 'threads{job="devctl-service",service="web",instance="web-1"}', values: 20x2 stale}
+      - {series: 'threads{job="devctl-service",service="web",instance="web-2"}', values: 20x2 1x5}
+      - {series: 'threads{job="devctl-service",service="web",instance="web-3"}', values: 20x8}
+      - {series: 'threads{job="devctl-service",service="wiki",instance="wiki-1"}', values: 20x2 1x5}
+      - {series: 'up{job="devctl-service",service="web",instance="web-1"}', values: 1x2 0x5}
+      - {series: 'up{job="devctl-service",service="web",instance="web-2"}', values: 1x8}
+      - {series: 'up{job="devctl-service",service="web",instance="web-3"}', values: 1x8}
+      - {series: 'up{job="devctl-service",service="wiki",instance="wiki-1"}', values: 1x8}
+    alert_rule_test:
+      - alertname: Busy
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {stack: team, severity: warning, job: devctl-service, service: web, instance: web-1}
+            exp_annotations: {summary: 'No data shows that it has ended; see why: devctl status'}
+          - exp_labels: {stack: team, severity: warning, job: devctl-service, service: web, instance: web-3}
+            exp_annotations: {summary: 'Busy has the value 20'}
   - name: parts of the monitoring fail
     interval: 1m
     input_series:
