@@ -46,6 +46,10 @@ var codeAlarms = map[Code]CodeAlarm{
 	CodeNodeStale:    raises(alarmDegraded, CodeDiskFull),
 	CodeUnitFailing:  raises(alarmDegraded, CodeDiskFull),
 	CodeAddonFailing: raises(alarmDegraded, CodeDiskFull),
+	// These causes also hide it in the status. Its delay outlasts the last failure of a loop that runs once a minute.
+	CodeLoopFailing: raises(warning("LoopFailing", 3*time.Minute, "node, unit"),
+		CodeNodeMissing, CodeEtcdIncomplete, CodeEtcdFull, CodeDiskFull, CodeUnitFailing,
+		CodePostgresDown, CodePostgresIncomplete, CodeRedisDown, CodeClusterDown, CodeClusterIncomplete),
 
 	CodeServiceDown: raises(critical("ServiceDown", 5*time.Minute, "service, app"),
 		CodeNodeMissing, CodeDiskFull, CodeVolumeLost, CodePostgresDown, CodeRedisDown, CodeClusterDown),

@@ -48,6 +48,7 @@ var (
 	CodeDiskFull           = define("disk-full", AboutNode, SeverityDegraded)       // or nearly full
 	CodeUnitFailing        = blocking("unit-failing", AboutNode, SeverityDegraded)  // one of devctl's own parts
 	CodeUnitChanging       = blocking("unit-changing", AboutNode, SeverityProgress) // it starts, stops or reloads
+	CodeLoopFailing        = define("loop-failing", AboutNode, SeverityDegraded)    // one of them keeps logging the same failure
 	CodeAddonFailing       = define("addon-failing", AboutNode, SeverityDegraded)   // monitoring, log shipping or snippets
 	CodeAddonChanging      = define("addon-changing", AboutNode, SeverityProgress)
 	CodeUpdateSourceFailed = define("update-source-failed", AboutNode, SeverityNote)

@@ -101,6 +101,8 @@ type NodeRecord struct {
 	StopKills []StopKill `json:"stopKills,omitempty"`
 	// StalledChecks are the units of some instances whose health check is overdue, and gives no result.
 	StalledChecks []string `json:"stalledChecks,omitempty"`
+	// FailingLoops are those of devctl's programs on the node that keep failing, the oldest first.
+	FailingLoops []FailingLoop `json:"failingLoops,omitempty"`
 	// Repairs are what the node has recently repaired by itself, the oldest first.
 	Repairs []Repair `json:"repairs,omitempty"`
 	// Logs is only set while the node ships its logs.

@@ -18,6 +18,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/agent/disks"
+	"devctl/internal/agent/loopwatch"
 	"devctl/internal/agent/oldlogs"
 	"devctl/internal/agent/oomwatch"
 	"devctl/internal/agent/readiness"
@@ -136,7 +137,9 @@ func (a *agent) runParts(ctx context.Context, owned map[string]applied, certific
 
 	// Stay a member of the cluster, and respond to the controllers.
 	g.Go(func() error { return certificates.run(ctx) })
-	g.Go(func() error { return beat(ctx, a.etcd, a.Config, a.board) })
+	loops := &loopwatch.Watch{Socket: loopwatch.OfNode, Log: a.Log}
+	g.Go(func() error { return loops.Run(ctx) })
+	g.Go(func() error { return beat(ctx, a.etcd, a.Config, a.board, loops) })
 	g.Go(func() error {
 		routes := routesOf(a.Config, node, a.systemd, a.board.desiredOrApplied, a.uptimes)
 		return serve(ctx, a.Config, a.ca, routes)

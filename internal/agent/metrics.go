@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"devctl/api"
+	"devctl/internal/base/failures"
 	"devctl/internal/base/metric"
 	"devctl/internal/kinds/kind"
 	"devctl/units"
@@ -149,7 +150,7 @@ func (m *metrics) measure(ctx context.Context, running []api.Assignment, to metr
 		})
 	}
 	if err := all.Wait(); err != nil {
-		m.node.Log.Warn("cannot read the metrics of a unit", "error", err)
+		m.node.Log.Warn("cannot read the metrics of a unit", "error", err, failures.OfRequest)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"devctl/api"
+	"devctl/internal/agent/loopwatch"
 	"devctl/internal/base/repairs"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
@@ -171,7 +172,7 @@ func (b *board) record(r *api.NodeRecord) {
 const deniedBeats = 20
 
 // beat keeps the node's record in etcd. It returns errDenied when etcd no longer knows the node.
-func beat(ctx context.Context, etcd *clientv3.Client, config Config, b *board) error {
+func beat(ctx context.Context, etcd *clientv3.Client, config Config, b *board, loops *loopwatch.Watch) error {
 	started := time.Now().UTC()
 	var system syscall.Sysinfo_t
 	if err := syscall.Sysinfo(&system); err != nil {
@@ -198,6 +199,7 @@ func beat(ctx context.Context, etcd *clientv3.Client, config Config, b *board) e
 				Memory:        memory,
 				OS:            release,
 				Leaving:       ctx.Err() != nil,
+				FailingLoops:  loops.Failing(now),
 			}
 			b.record(&record)
 			for _, note := range repairs.OfNode.Recent(now) {
@@ -212,6 +214,7 @@ func beat(ctx context.Context, etcd *clientv3.Client, config Config, b *board) e
 		},
 		Beaten: func() {
 			denied = 0
+			loops.Beaten(time.Now())
 			if ready != nil {
 				ready()
 				ready = nil

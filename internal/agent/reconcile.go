@@ -12,6 +12,7 @@ import (
 	"devctl/api"
 	"devctl/internal/agent/readiness"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/failures"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/scheduler"
@@ -125,7 +126,7 @@ func (r *reconciler) run(ctx context.Context, desired <-chan assigned) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case err != nil:
-			r.log.Warn("cannot update all units, retrying", "error", err)
+			r.log.Warn("cannot update all units, retrying", "error", err, failures.HasCondition)
 			retryAt := time.Now().Add(retry.Next())
 			if full || retryAt.Before(nextFull) {
 				nextFull = retryAt

@@ -17,6 +17,7 @@ import (
 	"devctl/internal/api/sshkeys"
 	"devctl/internal/base/atomicfile"
 	"devctl/internal/base/child"
+	"devctl/internal/base/failures"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
 )
@@ -41,7 +42,7 @@ func followSSHKeys(ctx context.Context, cli *clientv3.Client, log *slog.Logger, 
 		}
 		version := sshkeys.Version(keys)
 		if err := installSSHKeys(ctx, keys); err != nil {
-			log.Warn("cannot install the SSH keys of users, retrying", "error", err)
+			log.Warn("cannot install the SSH keys of users, retrying", "error", err, failures.HasCondition)
 			installed = nil
 			version = "unknown"
 		} else {

@@ -37,7 +37,7 @@ const (
 
 // reconcileLoop reconciles after every change and at regular intervals, until ctx ends or another controller leads.
 func (l *leader) reconcileLoop(ctx context.Context) error {
-	var lastFailure string // of the last pass, so that a lasting one is logged once
+	failing := false
 	for {
 		begun := time.Now()
 		settled, err := l.reconcile(ctx)
@@ -46,13 +46,12 @@ func (l *leader) reconcileLoop(ctx context.Context) error {
 			return context.Cause(ctx)
 		case errors.Is(err, store.ErrDeposed):
 			return err
-		case err != nil && err.Error() != lastFailure:
-			lastFailure = err.Error()
+		case err != nil:
 			l.Log.Warn("reconcile failed, retrying", "error", err)
-		case err == nil && lastFailure != "":
-			lastFailure = ""
+		case failing:
 			l.Log.Info("reconcile works again")
 		}
+		failing = err != nil
 
 		pause := l.pauseAfter(settled)
 		// After a slow pass, the CPUs are better used for the services that start.

@@ -22,7 +22,9 @@ import (
 	"devctl/api"
 	"devctl/internal/agent"
 	"devctl/internal/agent/disks"
+	"devctl/internal/agent/loopwatch"
 	"devctl/internal/agent/oldlogs"
+	"devctl/internal/base/failures"
 	"devctl/internal/base/version"
 	"devctl/internal/controller"
 	"devctl/internal/etcd/etcdmember"
@@ -173,20 +175,21 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		log.Info("restarting", "reason", err)
 		return exitOK
 	}
-	log.Error(args[0]+" failed", "error", err)
+	log.Error(args[0]+" failed", "error", err, failures.HasCondition)
 	return exitFailed
 }
 
-// newLogger returns a logger for the journal, which adds the time itself.
+// newLogger returns a logger for the journal, which adds the time itself. The node's agent also gets its failures.
 func newLogger(w io.Writer) *slog.Logger {
-	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{
+	journal := slog.NewTextHandler(w, &slog.HandlerOptions{
 		ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
 			if a.Key == slog.TimeKey && len(groups) == 0 {
 				return slog.Attr{}
 			}
 			return a
 		},
-	}))
+	})
+	return slog.New(failures.NewHandler(journal, loopwatch.OfNode.Report))
 }
 
 // notify tells systemd that the service is ready. Outside systemd it does nothing.

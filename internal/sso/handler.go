@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"devctl/internal/base/failures"
 )
 
 // The pages of the login. The proxy leads all paths below pathPrefix to the Handler, and each request that it does not let through.
@@ -95,6 +97,7 @@ func Handler(stack Stack, log *slog.Logger) http.Handler {
 		"GET " + pathChoose: visit.chooseAccount,
 	}
 	var forgeries http.CrossOriginProtection
+	log = log.With(failures.OfRequest)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("Referrer-Policy", "same-origin")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/failures"
 )
 
 // strict decodes like encoding/json, which clients encode with. Only the errors of v2 say which field is unknown.
@@ -87,7 +88,7 @@ func SendFile(w http.ResponseWriter, r *http.Request, data io.ReadCloser, log *s
 	defer func() { _ = data.Close() }()
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if _, err := io.Copy(Writer(w), data); err != nil {
-		log.Warn("transfer failed", "url", r.URL.String(), "error", err)
+		log.Warn("transfer failed", "url", r.URL.String(), "error", err, failures.OfRequest)
 		panic(http.ErrAbortHandler) // the response has started, and must not look complete
 	}
 }

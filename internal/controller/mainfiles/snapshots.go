@@ -124,7 +124,6 @@ const snapshotTimeout = 2 * time.Minute
 
 // KeepSnapshots copies the leader's latest snapshot and keys to this node, until ctx ends. So any survivor has them.
 func (f Files) KeepSnapshots(ctx context.Context) error {
-	var failure string // so that a lasting one is logged once
 	for range backoff.Ticks(ctx, peersLook) {
 		s, err := f.Look(ctx)
 		if err != nil || !keptOnDisks(s) || f.Leading.Load() {
@@ -134,10 +133,9 @@ func (f Files) KeepSnapshots(ctx context.Context) error {
 		for _, peer := range f.peers(live, mainlink.Snapshots) {
 			err = errors.Join(err, f.CopySnapshot(ctx, peer))
 		}
-		if err != nil && err.Error() != failure && ctx.Err() == nil {
+		if err != nil && ctx.Err() == nil {
 			f.Log.Warn("cannot copy the leader's etcd snapshot, retrying", "error", err)
 		}
-		failure = fmt.Sprint(err)
 	}
 	return context.Cause(ctx)
 }

@@ -18,15 +18,12 @@ type Job struct {
 	Check    func(context.Context) error
 }
 
-// Run checks after each interval until ctx ends, and returns the cause. It logs a lasting failure once.
+// Run checks after each interval until ctx ends, and returns the cause.
 func (j Job) Run(ctx context.Context, log *slog.Logger) error {
-	var last error
 	for range backoff.Ticks(ctx, j.Interval) {
-		err := j.Check(ctx)
-		if err != nil && ctx.Err() == nil && (last == nil || err.Error() != last.Error()) {
+		if err := j.Check(ctx); err != nil && ctx.Err() == nil {
 			log.Warn("cannot "+j.Goal+", retrying", "error", err)
 		}
-		last = err
 	}
 	return context.Cause(ctx)
 }

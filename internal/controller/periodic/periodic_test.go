@@ -26,7 +26,7 @@ func TestLongGone(t *testing.T) {
 	}
 }
 
-func TestLastingFailureIsLoggedOnce(t *testing.T) {
+func TestEachFailureIsLogged(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -41,7 +41,7 @@ func TestLastingFailureIsLoggedOnce(t *testing.T) {
 	}}
 	var log strings.Builder
 	err := job.Run(ctx, slog.New(slog.NewTextHandler(&log, nil)))
-	if !errors.Is(err, context.Canceled) || strings.Count(log.String(), "cannot work, retrying") != 3 {
+	if !errors.Is(err, context.Canceled) || strings.Count(log.String(), "cannot work, retrying") != 4 {
 		t.Errorf("it ends with %v, after:\n%s", err, &log)
 	}
 }

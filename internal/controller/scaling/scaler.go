@@ -13,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/failures"
 	"devctl/internal/controller/autoscale"
 	"devctl/internal/controller/fleet"
 	"devctl/internal/controller/state"
@@ -53,7 +54,7 @@ func (sc *Scaler) Run(ctx context.Context, interval time.Duration) error {
 		if !sc.Active.Load() {
 			sc.memory = memory{}
 		} else if err := sc.round(ctx, sc.Now()); err != nil && ctx.Err() == nil {
-			sc.Log.Warn("cannot follow the load, retrying", "error", err)
+			sc.Log.Warn("cannot follow the load, retrying", "error", err, failures.HasCondition)
 		}
 	}
 	return context.Cause(ctx)

@@ -19,6 +19,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/failures"
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/listeners"
 	"devctl/internal/kinds/kind"
@@ -84,7 +85,7 @@ func (m *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	refusal, ok := errors.AsType[*api.Error](err)
 	if !ok {
-		m.Log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+		m.Log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err, failures.OfRequest)
 		refusal = &api.Error{Status: http.StatusInternalServerError, Message: err.Error()}
 	}
 	httpbody.WriteJSON(w, refusal.Status, refusal)

@@ -14,6 +14,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/base/failures"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/store"
 	"devctl/internal/etcd/discovery"
@@ -86,7 +87,7 @@ func (h API) getSnapshot(w http.ResponseWriter, r *http.Request) error {
 	case err == nil:
 		return nil
 	case begun:
-		h.Log.Warn("snapshot transfer failed", "error", err)
+		h.Log.Warn("snapshot transfer failed", "error", err, failures.OfRequest)
 		panic(http.ErrAbortHandler) // the response has started, and must not look complete
 	default:
 		return h.Unavailable(r.Context(), err)

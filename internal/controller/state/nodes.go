@@ -9,13 +9,17 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/failures"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/planner"
 )
 
-var zoneName = regexp.MustCompile(`^[\w.-]{1,63}$`)
+var (
+	zoneName = regexp.MustCompile(`^[\w.-]{1,63}$`)
+	unitName = regexp.MustCompile(`^\w[\w.@-]{0,254}$`)
+)
 
 // Correct replaces what the nodes' records say about things that the controllers know better. An attacker on a node can
 // write anything into its record. So a record only counts for the state of what is assigned to its node.
@@ -27,10 +31,23 @@ func (s *State) Correct() {
 		if !zoneName.MatchString(n.Zone) { // watchers get it in their environment
 			n.Zone = ""
 		}
+		n.FailingLoops = plainLoops(n.FailingLoops)
 		n.Identity, n.ID = s.identity(*n)
 		n.HoldsEndpoint = n.HoldsEndpoint && slices.ContainsFunc(s.Assignments, func(a api.Assignment) bool { return a.Node == n.Name && kinds.Balances(a) })
 		kinds.Correct(n, s.Assignments)
 	}
+}
+
+// plainLoops returns the first loops, with short and plain texts.
+func plainLoops(all []api.FailingLoop) (out []api.FailingLoop) {
+	for _, loop := range all[:min(len(all), api.MaxFailingLoops)] {
+		loop.Text = failures.Shorten(loop.Text)
+		Plain(&loop.Text)
+		if unitName.MatchString(loop.Unit) { // users copy it into a command
+			out = append(out, loop)
+		}
+	}
+	return out
 }
 
 // identity returns who a node is, and the ID of its machine. The deployment does not contain elastic workers. For them, the

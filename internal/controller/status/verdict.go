@@ -21,6 +21,7 @@ func WithVerdict(st api.Status, s state.State, now time.Time, others api.Conditi
 		more = slices.Concat(more, databases.Conditions(s), kinds.LastCopies(ofKinds, s.Facts(), st), kinds.Conditions(ofKinds))
 	}
 	st.Add(withOwners(s, more)...)
+	st.Add(loopProblems(s, st.Conditions)...)
 	return st
 }
 

@@ -48,7 +48,7 @@ func Follow(ctx context.Context, cli *clientv3.Client, prefix string, log *slog.
 			continue
 		}
 		known = Snapshot{}
-		if !failing && !refusedByLearner(err) {
+		if !refusedByLearner(err) {
 			failing = true
 			log.Warn("etcd watch failed, keeping the last state", "prefix", prefix, "error", err)
 		}

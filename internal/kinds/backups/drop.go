@@ -354,10 +354,9 @@ func (l *leader) reopenStep(ctx context.Context) error {
 		opened = append(opened, d)
 	}
 
-	if failures != nil && !l.reopenFails { // a node may be away for days
+	if failures != nil {
 		l.Log.Warn("cannot let all clients write again, retrying", "error", failures)
 	}
-	l.reopenFails = failures != nil
 	if len(opened) == 0 {
 		return nil
 	}

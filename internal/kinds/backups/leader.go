@@ -20,8 +20,6 @@ type leader struct {
 	kind.Leader
 	sources  Sources
 	attempts Attempts
-
-	reopenFails bool // only reopenStep uses it
 }
 
 // step does what is due now. It returns an error only if it cannot read or write etcd.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"devctl/internal/base/failures"
 	"devctl/units"
 )
 
@@ -134,7 +135,7 @@ func (n *Node) answer(ctx context.Context, conn net.Conn) {
 	}
 	out := response{Folder: r.folder(n.Dir)}
 	if err != nil { // podman does not show what a hook prints
-		n.Log.Error("cannot connect a container", "name", r.Name, "error", err)
+		n.Log.Error("cannot connect a container", "name", r.Name, "error", err, failures.OfRequest)
 		out.Error = err.Error()
 	}
 	_ = json.NewEncoder(conn).Encode(out) // without it, the container does not start

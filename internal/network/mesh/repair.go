@@ -20,7 +20,6 @@ type repairer struct {
 
 	checked uint64 // the version at which nothing was missing
 	valid   bool   // there is such a version
-	failure string // the last one, which is not reported again
 }
 
 // always is the version of something that is cheap to compare.
@@ -43,20 +42,14 @@ func (n *Node) repair(ctx context.Context, r *repairer) {
 	if ctx.Err() != nil {
 		return
 	}
-	var news []string
-	if len(result.restored) > 0 {
-		news = append(news, fmt.Sprintf("has restored %s that another program removed: %s", r.subject, some(result.restored)))
+	if err != nil {
+		n.Log.Warn("cannot restore the node's "+r.subject+", retrying", "error", err)
 	}
-	if err == nil {
-		r.failure = ""
-	} else if err.Error() != r.failure {
-		r.failure = err.Error()
-		news = append(news, fmt.Sprintf("cannot restore its %s: %s", r.subject, strings.Join(strings.Fields(r.failure), " ")))
-	}
-	if len(news) == 0 {
+	if len(result.restored) == 0 {
 		return
 	}
-	message := strings.Join(news, "; ")
+
+	message := fmt.Sprintf("has restored %s that another program removed: %s", r.subject, some(result.restored))
 	n.Log.Warn("the kernel lacked a part of the network", "result", message)
 	if err := n.Repairs.Add(strings.ReplaceAll(r.subject, " ", "-"), message); err != nil {
 		n.Log.Warn("cannot report the repair", "error", err)

@@ -20,6 +20,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/nodecall"
+	"devctl/internal/base/failures"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
 )
@@ -106,7 +107,7 @@ func ReadLine(r io.Reader, into any) (io.Reader, error) {
 // Answer sends the result of a job, and then what data writes. data may be nil.
 func Answer(w http.ResponseWriter, log *slog.Logger, result any, data func(io.Writer) error) {
 	if err := write(w, result, data); err != nil {
-		log.Warn("cannot send a backup", "error", err)
+		log.Warn("cannot send a backup", "error", err, failures.OfRequest)
 		panic(http.ErrAbortHandler) // the answer must not look complete
 	}
 }

@@ -20,7 +20,7 @@ func (v survey) explained(all []finding) []finding {
 	out := slices.Clone(all)
 	alsoDown := map[int][]string{}
 	for i, f := range all {
-		out[i].held = v.isPlanned(f) || v.crashLoops(f)
+		out[i].held = f.held || v.isPlanned(f) || v.crashLoops(f)
 		var named *finding
 		for _, code := range f.Code.Alarm().HiddenBy {
 			at, found := lists.Find(byCode[code], func(at int) bool { return v.affects(all[at], f) })

@@ -76,6 +76,7 @@ func TestOneCauseRaisesOneAlarm(t *testing.T) {
 		docs     = `alertname="NoPrimary", kind="postgres", name="docs"`
 		nodeDown = `alertname="NodeDown", node="a", role="main", zone="z", address="10.0.0.1"`
 		web      = `alertname="ServiceDown", service="web"`
+		loop     = `alertname="LoopFailing", node="b", unit="u"`
 		host     = `alertname="Degraded", code="https-unissued", kind="host", name="h0"`
 		hosts    = `alertname="Degraded", code="https-unissued", subjects="many"`
 	)
@@ -95,6 +96,10 @@ func TestOneCauseRaisesOneAlarm(t *testing.T) {
 	lastHost.record.Firing = []api.Alarm{{Name: "Degraded", Labels: api.Labels{"code": "https-unissued", labelSubjects: "many"}}}
 	duringRoll := twoServers(api.CodeBackupIncomplete.Of("", "a node is away"))
 	duringRoll.status.Backups.Gap = &api.BackupGap{Parts: []api.MissingPart{{Away: true}}}
+
+	stuck := api.NodeRecord{Identity: api.Identity{Name: "b"}, FailingLoops: []api.FailingLoop{{Unit: "u", Text: "cannot write"}}}
+	loopFails, loopIsHidden := twoServers(stuck.LoopConditions()...), twoServers(missing).withA(lost)
+	loopFails.state.Nodes[0], loopIsHidden.state.Nodes[0] = stuck, stuck
 
 	var cases string
 	for name, c := range map[string]struct {
@@ -128,6 +133,10 @@ func TestOneCauseRaisesOneAlarm(t *testing.T) {
 				twoServers(member, shopDown, webDown).withA(settled),
 			},
 			want: [][]string{{docs}, {}, {shop, `alertname="QuorumAtRisk"`}},
+		},
+		"a hidden loop starts no alarm, and ends none": {
+			steps: []survey{loopIsHidden, loopFails, loopIsHidden, twoServers()},
+			want:  [][]string{{nodeDown}, {loop}, {loop, nodeDown}, {}},
 		},
 		"a backup waits for a roll": {steps: []survey{duringRoll}, want: [][]string{{}}},
 		"a later cause ends no alarm": {

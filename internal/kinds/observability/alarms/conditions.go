@@ -110,6 +110,16 @@ func (v survey) findings() (out []finding) {
 			out = append(out, finding{Condition: c, of: one})
 		}
 	}
+	return append(out, v.hiddenLoops()...)
+}
+
+// hiddenLoops returns the failing loops that the status does not list, because it knows a cause. Their alarms must not end.
+func (v survey) hiddenLoops() (out []finding) {
+	for _, n := range v.state.Nodes {
+		for _, c := range lists.Without(n.LoopConditions(), v.status.Conditions) {
+			out = append(out, finding{Condition: c, of: v.subjectOf(c), held: true})
+		}
+	}
 	return out
 }
 

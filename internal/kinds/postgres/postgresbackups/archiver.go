@@ -17,6 +17,7 @@ import (
 	"devctl/internal/backup"
 	"devctl/internal/backup/wal"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/failures"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
@@ -159,7 +160,7 @@ func (a *archiver) unlock(ctx context.Context, s kind.State, one postgresservers
 	}
 	j := job{Step: setLogins, Server: one.PostgresServer, Copy: primary, Logins: one.LoginSQL()}
 	if err := j.run(ctx, a.Controller, s, nil, nil); err != nil {
-		a.Log.Warn("cannot set the passwords of PostgreSQL again, retrying", "server", a.name, "error", err)
+		a.Log.Warn("cannot set the passwords of PostgreSQL again, retrying", "server", a.name, "error", err, failures.HasCondition)
 	}
 }
 

@@ -17,7 +17,6 @@ const guardPause = 5 * time.Second
 
 // guard looks for lost primaries until ctx ends.
 func (k keeper) guard(ctx context.Context, etcd leased.Keys) {
-	failures := map[string]string{} // the last one by the server's name, so that it is logged once
 	for pause := time.Second; backoff.Sleep(ctx, pause) == nil; {
 		servers, err := synchronous(ctx, etcd)
 		if err != nil {
@@ -31,8 +30,7 @@ func (k keeper) guard(ctx context.Context, etcd leased.Keys) {
 		}
 		steps.Wait()
 		for i, s := range servers {
-			if errs[i] != nil && ctx.Err() == nil && errs[i].Error() != failures[s.Name] {
-				failures[s.Name] = errs[i].Error()
+			if errs[i] != nil && ctx.Err() == nil {
 				k.Log.Warn("cannot check a PostgreSQL primary, retrying", "server", s.Name, "error", errs[i])
 			}
 		}

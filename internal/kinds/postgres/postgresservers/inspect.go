@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/failures"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/postgres"
 )
@@ -37,7 +38,6 @@ type inspector struct {
 	collated map[string]bool
 	undone   map[string]time.Time // by the reason
 	restart  api.PostgresCopy     // was due at the last inspection
-	failure  string               // the last one, so that it is logged once
 }
 
 // inspectAll runs until there are no servers, or ctx ends.
@@ -67,8 +67,11 @@ func inspectDue(ctx context.Context, l kind.Leader, mv *mover, now kind.State, k
 			continue
 		}
 		i.next = time.Now().Add(inspectEvery)
-		if err := i.inspect(ctx, s.Name); err != nil && ctx.Err() == nil && err.Error() != i.failure {
-			i.failure = err.Error()
+		switch err := i.inspect(ctx, s.Name); {
+		case err == nil, ctx.Err() != nil:
+		case postgres.IsFull(err), postgres.IsWrongPassword(err):
+			l.Log.Warn("cannot log in to a PostgreSQL server, retrying", "server", s.Name, "error", err, failures.HasCondition)
+		default:
 			l.Log.Warn("cannot inspect a PostgreSQL server, retrying", "server", s.Name, "error", err)
 		}
 	}

@@ -43,7 +43,7 @@ const movePause = 200 * time.Millisecond
 // work moves slots whenever a pass has found that the number of shards changes, until ctx ends.
 func (k *keeper) work(ctx context.Context, l kind.Leader) error {
 	return k.due.Serve(ctx, func() {
-		for more, logged := true, ""; more; {
+		for more := true; more; {
 			var err error
 			if more, err = move(ctx, l); err == nil {
 				continue
@@ -51,10 +51,7 @@ func (k *keeper) work(ctx context.Context, l kind.Leader) error {
 			if backoff.Sleep(ctx, movePause) != nil {
 				return
 			}
-			if err.Error() != logged {
-				logged = err.Error()
-				l.Log.Warn("cannot move slots of Redis, retrying", "error", err)
-			}
+			l.Log.Warn("cannot move slots of Redis, retrying", "error", err)
 		}
 	})
 }

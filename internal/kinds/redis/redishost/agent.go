@@ -41,7 +41,7 @@ func adjustTimeouts(ctx context.Context, n kind.Node) error {
 
 		password = "" // a restore of etcd may have changed it
 		failures++
-		if failures == reportedFailure {
+		if failures >= reportedFailure {
 			n.Log.Warn("cannot adjust the timeouts of the Sentinel, retrying", "error", err)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/failures"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
@@ -111,10 +112,10 @@ func (v visitors) Request(ctx context.Context, caller, id string) (getaredis.Ser
 		}
 	}
 
-	v.Log.Warn("a Redis server for the page does not answer, deleting it", "name", one.Name, "error", err)
+	v.Log.Warn("a Redis server for the page does not answer, deleting it", "name", one.Name, "error", err, failures.OfRequest)
 	err = v.changeServers(context.WithoutCancel(ctx), func(all *List) error { return all.discard(one.Name) })
 	if err != nil {
-		v.Log.Warn("cannot delete a Redis server for the page; it ends when its time is over", "name", one.Name, "error", err)
+		v.Log.Warn("cannot delete a Redis server for the page; it ends when its time is over", "name", one.Name, "error", err, failures.OfRequest)
 	}
 	return getaredis.Server{}, getaredis.ErrNoRoom
 }

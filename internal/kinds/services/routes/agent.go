@@ -53,12 +53,11 @@ type router struct {
 func (r *router) run(ctx context.Context, n kind.Node) error {
 	var primaries map[string]string
 	var follower sentinel.Follower
-	for failing := false; ctx.Err() == nil; {
+	for ctx.Err() == nil {
 		groups, err := r.lead(ctx, primaries)
-		if err != nil && !failing && ctx.Err() == nil {
+		if err != nil && ctx.Err() == nil {
 			n.Log.Warn("cannot update the ports of Redis servers, retrying", "error", err)
 		}
-		failing = err != nil
 
 		sentinels, _ := sentinel.NodeSentinels() // without them, the ports stay as they are
 		primaries = follower.Next(ctx, sentinels, groups, leadPause)

@@ -46,7 +46,7 @@ func watchConnections(ctx context.Context, n kind.Node) error {
 		if err == nil {
 			failures = 0
 		}
-		if failures == reportedFailure {
+		if failures >= reportedFailure {
 			n.Log.Warn("cannot look for outdated connections of the proxy, retrying", "error", err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/failures"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 )
@@ -100,7 +101,7 @@ func follow(ctx context.Context, l kind.Leader) {
 			err = f.update(ctx, s)
 		}
 		if err != nil && ctx.Err() == nil {
-			l.Log.Warn("cannot update the DNS records, retrying", "error", err)
+			l.Log.Warn("cannot update the DNS records, retrying", "error", err, failures.HasCondition)
 		}
 	}
 }

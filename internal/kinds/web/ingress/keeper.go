@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/base/failures"
 	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/web/dnsrecords"
@@ -123,7 +124,7 @@ func (k *keeper) order(ctx context.Context, l kind.Leader, s kind.State, host st
 		return context.Cause(ctx)
 	}
 	if failed != nil {
-		l.Log.Warn("cannot get a certificate, retrying", "host", host, "error", failed.error)
+		l.Log.Warn("cannot get a certificate, retrying", "host", host, "error", failed.error, failures.HasCondition)
 		return key.Change(ctx, l.Store, func(all *records) {
 			if r, found := (*all)[host]; found {
 				r.Failure = r.failed(from).after(from, *failed, l.Now())

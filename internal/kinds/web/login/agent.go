@@ -18,13 +18,10 @@ const followPause = 2 * time.Second
 
 // runAgent tells the node's proxy which sessions are valid, until ctx ends. Without etcd, the proxy keeps those that it has.
 func runAgent(ctx context.Context, n kind.Node) error {
-	failing := false
 	for range backoff.Ticks(ctx, followPause) {
-		err := follow(ctx, n)
-		if err != nil && !failing && ctx.Err() == nil {
+		if err := follow(ctx, n); err != nil && ctx.Err() == nil {
 			n.Log.Warn("cannot update the sessions of the login, retrying", "error", err)
 		}
-		failing = err != nil
 	}
 	return context.Cause(ctx)
 }
