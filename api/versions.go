@@ -12,9 +12,8 @@ import (
 
 // The headers with a version of devctl.
 const (
-	VersionHeader = "Devctl-Version"        // each request needs it
-	ReleaseHeader = "Devctl-Release"        // devctl's own programs send it too, and scripts do not
-	actualHeader  = "Devctl-Actual-Version" // up to 0.8.0, the other two have invented versions in requests
+	VersionHeader = "Devctl-Version" // each request needs it
+	ReleaseHeader = "Devctl-Release" // devctl's own programs send it too, and scripts do not
 )
 
 // SetVersion adds this program's version to the header of a request or response.
@@ -25,7 +24,7 @@ func SetVersion(h http.Header) {
 
 // VersionOf returns the version of the program that has sent a request or response.
 func VersionOf(h http.Header) string {
-	return cmp.Or(h.Get(actualHeader), h.Get(ReleaseHeader), h.Get(VersionHeader))
+	return cmp.Or(h.Get(ReleaseHeader), h.Get(VersionHeader))
 }
 
 // isTooOld reports whether a program from before the last release has sent a request or response.
@@ -34,20 +33,20 @@ func isTooOld(h http.Header) bool {
 }
 
 // CheckClient refuses the header of a request if the controllers cannot serve its sender. A devctl from before the last
-// release would misread their answers, and store backups without encryption.
+// release may misread their answers.
 func CheckClient(h http.Header) error {
 	if err := CheckVersion("the controller", version.Version, "devctl", VersionOf(h)); err != nil || !isTooOld(h) {
 		return err
 	}
 	return &Error{
 		Status:  http.StatusUpgradeRequired,
-		Message: fmt.Sprintf("devctl %s is too old for this stack, which runs %s", VersionOf(h), version.Version),
+		Message: "this devctl is too old for the stack, which runs " + version.Version,
 		Hint:    "Install devctl " + version.Version + ".",
 	}
 }
 
-// checkAnswerable refuses what a controller from before the last release says about its stack, because its status has no
-// conditions, and would look fine. Its health passes, which names its version. So does a change, which it has made by now.
+// checkAnswerable refuses what a controller from before the last release says about its stack, because this program may
+// misread it. Its health passes, which names its version. So does a change, which it has made by now.
 func checkAnswerable(resp *http.Response) error {
 	if !isTooOld(resp.Header) || resp.Request.Method != http.MethodGet || resp.Request.URL.Path == PathHealth {
 		return nil

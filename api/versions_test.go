@@ -10,9 +10,9 @@ import (
 	"devctl/internal/base/version"
 )
 
-// releasedHeader is the header of a request from a devctl between 0.5.0 and 0.8.0.
+// releasedHeader is the header of a request from a release of devctl.
 func releasedHeader(release string) http.Header {
-	return http.Header{VersionHeader: {"0.1.0"}, ReleaseHeader: {"0.3.0"}, actualHeader: {release}}
+	return http.Header{VersionHeader: {release}, ReleaseHeader: {release}}
 }
 
 func TestCheckClient(t *testing.T) {
@@ -27,7 +27,7 @@ func TestCheckClient(t *testing.T) {
 		"this devctl":      {own, ""},
 		"the last release": {releasedHeader(version.Last), ""},
 		"an old script":    {http.Header{VersionHeader: {"0.5.0"}}, ""},
-		"an older release": {releasedHeader("0.7.0"), "devctl 0.7.0 is too old"},
+		"an older release": {releasedHeader("0.8.0"), "this devctl is too old"},
 		"no version":       {http.Header{}, "says no version"},
 	} {
 		err := CheckClient(c.header)
@@ -49,7 +49,7 @@ func TestScriptsGetTheRealRelease(t *testing.T) {
 func TestOldControllerOnlyTellsItsVersion(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
-	for release, tooOld := range map[string]bool{"0.7.0": true, version.Last: false} {
+	for release, tooOld := range map[string]bool{"0.8.0": true, version.Last: false} {
 		c := NewClient([]string{ca.serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set(ReleaseHeader, release)
 			fmt.Fprintf(w, `{"version": %q}`, release)

@@ -61,11 +61,6 @@ type Build struct {
 	Private  Private                // only part of the context if Reads names them
 	Reads    []string               // the paths that the Dockerfile copies
 
-	// Earlier is what the last release left out, and Spare are private paths that no image needs. With them, a deployment
-	// finds out that a running image would lose a file.
-	Earlier Private
-	Spare   []string
-
 	CacheFrom, CacheTo []string // as for `docker buildx build`
 }
 

@@ -31,37 +31,28 @@ func (b Build) Text() (string, error) {
 // Hash returns a hash of everything that the image is built from, except its bases. It is the same for all checkouts of a commit:
 // .git does not count, and of a file's mode only whether it is a program. Files that .dockerignore names do not count either.
 func (b Build) Hash() (string, error) {
-	head, sources, err := b.read(nil, nil)
+	head, sources, err := b.read(nil)
 	return hash(head, sources), err
 }
 
 // Inspection is what the sources of a build are like.
 type Inspection struct {
 	Flaws
-	Hash     string
-	Withheld []string // the private files that the Dockerfile would copy, without Spare and Earlier ones
+	Hash string
 }
 
-// Inspect is Hash that also looks for flaws and for private files.
+// Inspect is Hash that also looks for flaws.
 func (b Build) Inspect() (found Inspection, _ error) {
 	found.Git = b.Private.Git
-	head, sources, err := b.read(found.Check, func(name, path string, entry fs.DirEntry) {
-		earlier, _ := b.Earlier.Has(path, entry) // it does not ask Git
-		if b.counts(name) && b.Private.isNotable(path, entry) && !earlier && !slices.Contains(b.Spare, path) {
-			found.Withheld = append(found.Withheld, name)
-		}
-	})
+	head, sources, err := b.read(found.Check)
 	found.Hash = hash(head, sources)
 	return found, err
 }
 
 func (b Build) counts(name string) bool { return !inGit(name) && (b.Counts == nil || b.Counts(name)) }
 
-// Visitors of a walk get the name of a file in the context, and its real path.
-type (
-	visitor        func(name, path string, info fs.FileInfo) error
-	privateVisitor func(name, path string, entry fs.DirEntry)
-)
+// visitor gets the name of a file in the context, and its real path.
+type visitor func(name, path string, info fs.FileInfo) error
 
 const usualUmask = 0o022
 
@@ -82,8 +73,8 @@ type source struct {
 	content string // the hash of a file, or the target of a link
 }
 
-// read describes the settings of a build, and its context. The visitors may be nil.
-func (b Build) read(check visitor, withheld privateVisitor) (head string, sources []source, err error) {
+// read describes the settings of a build, and its context. check may be nil.
+func (b Build) read(check visitor) (head string, sources []source, err error) {
 	head = fmt.Sprintf("%q %q\n", b.Target, b.Inline) + b.describeInputs()
 	for _, name := range slices.Sorted(maps.Keys(b.Args)) {
 		head += fmt.Sprintf("%q %q\n", name, b.Args[name])
@@ -95,7 +86,7 @@ func (b Build) read(check visitor, withheld privateVisitor) (head string, source
 		}
 		head += `"Dockerfile" 0 ` + sum + "\n"
 	}
-	err = b.walk(withheld, func(name, path string, info fs.FileInfo) (err error) {
+	err = b.walk(func(name, path string, info fs.FileInfo) (err error) {
 		s := source{name: name, mode: info.Mode()}
 		switch skip := !b.counts(name); {
 		case skip && info.IsDir():
@@ -148,7 +139,7 @@ func (b Build) Copy(ctx context.Context, folder string) error {
 	if err := makeFolder(folder); err != nil {
 		return err
 	}
-	return b.walk(nil, func(name, path string, info fs.FileInfo) error {
+	return b.walk(func(name, path string, info fs.FileInfo) error {
 		to := filepath.Join(folder, name)
 		switch err := cmp.Or(ctx.Err(), makeFolder(filepath.Dir(to))); { // an ignored folder may contain an exception
 		case err != nil:
@@ -189,8 +180,8 @@ func copyFile(to, from string, info fs.FileInfo) error {
 	return cmp.Or(err, out.Chmod(checkedOut(info.Mode())), out.Close(), os.Chtimes(to, info.ModTime(), info.ModTime()))
 }
 
-// walk visits everything in the context that is neither hidden, nor private, nor in .dockerignore. withheld may be nil.
-func (b Build) walk(withheld privateVisitor, visit visitor) error {
+// walk visits everything in the context that is neither hidden, nor private, nor in .dockerignore.
+func (b Build) walk(visit visitor) error {
 	ignored, err := b.ignored()
 	if err != nil {
 		return err
@@ -218,9 +209,6 @@ func (b Build) walk(withheld privateVisitor, visit visitor) error {
 
 		private, err := b.Private.Has(path, entry)
 		if private && err == nil && (!b.asksFor(root, path) || IsAccessFile(path, entry)) {
-			if withheld != nil {
-				withheld(name, path, entry)
-			}
 			return skipAll(entry)
 		}
 

@@ -2,7 +2,6 @@ package units
 
 import (
 	"encoding/json"
-	"fmt"
 	"strings"
 
 	"devctl/api"
@@ -48,15 +47,10 @@ func ParseHealth(content []byte) (h Health, err error) {
 }
 
 // awaitHealth returns the command that ends when a new container first passes its check, if it has one. The unit is then active.
-//
-// During an upgrade, the unit also starts on nodes of 0.8.0. Their devctld does not know the subcommand, and exits with 2.
+// Its errors stay out of the service's log, where they would hide the program's last words.
 func awaitHealth(h *api.HealthCheck) Command {
 	if h == nil {
 		return nil
 	}
-
-	const script = `"$$0" await-health %n 2>/dev/null; code=$$?; [ $$code = 2 ] || exit $$code; ` +
-		`until "$$@" >/dev/null 2>&1; do podman container exists %N || exit 1; sleep 0.5; done`
-	command := shell(script, api.Daemon, "timeout", fmt.Sprint(h.Timeout.Seconds()), Podman, "exec", "%N")
-	return append(command, quotedAll(h.Command)...)
+	return shell(`exec "$$0" await-health %n 2>/dev/null`, api.Daemon)
 }

@@ -9,8 +9,7 @@ import (
 	"devctl/api"
 )
 
-// admission returns the command that lets a new container take clients from the other instances. With an older devctld, it waits for
-// nothing.
+// admission returns the command that lets a new container take clients from the other instances.
 func admission(s api.Service, address string, reach api.Instance) Command {
 	open := nft + " delete " + unready(reach.ReadyPorts)
 	switch {

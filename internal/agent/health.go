@@ -20,7 +20,6 @@ func (a *agent) healthScheduler() *healthcheck.Scheduler {
 		Units:   a.board.withHealthChecks,
 		Monitor: a.systemd.monitorOf,
 		Launch:  a.systemd.launchCheck,
-		Stop:    a.systemd.stop,
 		Report:  a.board.reporter(),
 		Log:     a.Log,
 	}

@@ -18,7 +18,6 @@ import (
 	"devctl/api"
 	"devctl/internal/controller/controllertest"
 	"devctl/internal/controller/store"
-	"devctl/internal/etcd/discovery"
 	"devctl/internal/etcd/snapshot/amend"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
@@ -336,7 +335,6 @@ func TestATurnIsOneTransaction(t *testing.T) {
 // TestRolesKeepEachOthersTurns has the order of a local update. A worker without a turn would stop with its primaries.
 func TestRolesKeepEachOthersTurns(t *testing.T) {
 	s := startServers(t)
-	etcd := s.etcd(s.load("controller"))
 	for _, step := range []struct{ node, want string }{
 		{"main-1", "main-1"}, {"data-1", "main-1"}, {"main-2", "main-2"},
 	} {
@@ -344,22 +342,12 @@ func TestRolesKeepEachOthersTurns(t *testing.T) {
 			t.Fatal(answer, err)
 		}
 		s.refusesCrash("main-3", "an update replaces "+step.want)
-
-		claim, _, _, err := discovery.GetRaw(t.Context(), etcd, discovery.SecretKey("machines-taken-over"))
-		if id := s.machineOf(step.want); !slices.Contains(strings.Fields(string(claim)), id) {
-			t.Errorf("a leader of 0.8.0 reads %q, which lacks %s: %v", claim, id, err)
-		}
 	}
 
 	if err := s.cli.EndTurn(t.Context(), "main-2"); err != nil {
 		t.Fatal(err)
 	}
 	poll.Until(t, "a fault may start", func() error { return s.crash("main-3") })
-}
-
-func (s *simStack) machineOf(server string) string {
-	n, _ := ops.NodeOf(eventuallyStatus(s.t, s.cli, settled), server)
-	return n.ID
 }
 
 func TestRollsRebootsAndFaultsTakeTurns(t *testing.T) {

@@ -30,12 +30,6 @@ func (e *DropError) Error() string { return e.Problem }
 // Drop lets the controllers stop the writers of some data, save it, check the copy, and delete it. It waits until they
 // have done so, or ctx ends. name is what the user calls the data.
 func (s Stack) Drop(ctx context.Context, req api.DropRequest, name string) (api.Drop, error) {
-	if !req.NoBackup || req.Kind == api.DropVolume {
-		if err := s.CheckDrops(ctx); err != nil {
-			return api.Drop{}, err
-		}
-	}
-
 	drop, err := s.API.Drop(ctx, req)
 	if Refused(err, http.StatusNotImplemented) || Refused(err, http.StatusFailedDependency) {
 		return drop, &DropError{err.Error()}
@@ -57,15 +51,6 @@ func (s Stack) Drop(ctx context.Context, req api.DropRequest, name string) (api.
 		s.Show.Done("Backed up " + name)
 	}
 	return drop, nil
-}
-
-// CheckDrops fails if the controllers would delete or replace data without saving it.
-func (s Stack) CheckDrops(ctx context.Context) error {
-	_, err := Ask(ctx, s.API.Drops)
-	if Refused(err, http.StatusNotFound) {
-		return &DropError{"the controllers are too old to stop writers first, and `devctl up` upgrades them"}
-	}
-	return err
 }
 
 // BackUpImport lets the controllers take a backup after an import. That is complete, so a failure is only a warning.

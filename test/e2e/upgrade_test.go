@@ -86,8 +86,7 @@ func TestOlderRelease(t *testing.T) {
 	t.Parallel()
 	s := newStack(t, "e2eolder", "198.18.65.0/24")
 	old := s.withRelease(t, olderRelease)
-	old.within = []string{"env"}                                        // so the status comes from its devctl, because today's client refuses these controllers
-	s.editSpec(t, "config:\n", "config:\n  devctl:volumeBackups: {}\n") // that release needs this key to save volumes
+	old.within = []string{"env"} // so the status comes from its devctl, because today's client refuses these controllers
 	s.small(t)
 	for _, key := range pageKeys {
 		s.editSpec(t, key, "# "+key)

@@ -35,13 +35,11 @@ type Scheduler struct {
 	Monitor func(ctx context.Context, unit string) (pid int, err error)
 	// Launch runs a program in a new unit for a limited time, unless that unit still runs.
 	Launch func(ctx context.Context, unit string, limit time.Duration, argv []string) error
-	Stop   func(ctx context.Context, unit string) error
 	Report func(kind.Report)
 	Log    *slog.Logger
 
 	all     map[string]*schedule // by unit
 	stalled []string
-	swept   time.Time
 }
 
 // schedule is what the scheduler knows about one instance.
@@ -88,7 +86,6 @@ func (s *Scheduler) look(ctx context.Context, now time.Time) (next time.Time) {
 	s.all = all
 
 	s.report(stalled)
-	s.stopOldTimers(ctx, now)
 	return next
 }
 

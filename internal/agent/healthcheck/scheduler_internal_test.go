@@ -3,9 +3,7 @@ package healthcheck
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -22,7 +20,6 @@ type schedulerLab struct {
 	monitor   int
 	broken    bool // checks give no result
 	launches  int
-	stopped   []string
 	heartbeat api.NodeRecord
 }
 
@@ -45,10 +42,6 @@ func (l *schedulerLab) restartAgent() {
 				return nil
 			}
 			return jsonfile.Write(l.node.recordFile(unit), record{Checked: l.now})
-		},
-		Stop: func(_ context.Context, unit string) error {
-			l.stopped = append(l.stopped, unit)
-			return nil
 		},
 		Report: func(r kind.Report) { r.Fill(&l.heartbeat) },
 	}
@@ -113,21 +106,4 @@ func TestCheckWithoutResultStalls(t *testing.T) {
 	l.broken = false
 	l.pass(15 * time.Second)
 	expect("after the next result")
-}
-
-func TestOnlyOrphanedTimersStop(t *testing.T) {
-	t.Parallel()
-	l := newSchedulerLab(t)
-	running := strings.Repeat("a", 32)
-	orphan := "health-" + strings.Repeat("b", 32) + ".timer"
-	for _, timer := range []string{"health-" + running + ".timer", orphan, "health-of-the-owner.timer"} {
-		l.write(filepath.Join("transient", timer), "")
-	}
-	l.must(os.Mkdir(filepath.Join(l.dir, "units"), 0o700))
-	l.must(os.Symlink(running, filepath.Join(l.dir, "units", "invocation:app-old-1.service")))
-
-	l.pass(time.Second)
-	if !slices.Equal(l.stopped, []string{orphan}) {
-		t.Errorf("it stops %q", l.stopped)
-	}
 }

@@ -30,7 +30,6 @@ func TestCommands(t *testing.T) {
 		Firing: []api.Alarm{{Name: "NodeDown", Summary: "data-1 went down", Since: clitest.Time}}}
 	expect("", 0, "data-1 went down")
 	expect("-o json", 0, `"web": 3`)
-	expect("test", 1, "too old")
 	for _, c := range []struct {
 		accepted, failed, code int
 		want                   string

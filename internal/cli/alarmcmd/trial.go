@@ -2,7 +2,6 @@ package alarmcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -53,9 +52,6 @@ func sendTest(ctx context.Context, sess *session.Session, c session.AlarmAPI, no
 		return err
 	}
 	sess.Say("The alarm Test fires for a minute. %s", destination(sent.Receivers))
-	if len(sent.Receivers) > 0 && len(before.Deliveries) == 0 {
-		return ops.WithNext(errors.New("the controllers are too old to report whether it arrives"), "upgrade them with %s", "up")
-	}
 
 	results, err := awaitDeliveries(ctx, sess, c, before.Deliveries)
 	if err != nil {

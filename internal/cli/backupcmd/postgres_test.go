@@ -42,8 +42,6 @@ func TestPostgresRestore(t *testing.T) {
 	restore("wiki", "--to", "1m ago", "--yes").Want(t, 1, "is outside its backups", "may lack its last commits: it has no primary")
 	restore("shop", "--to", "latest", "--yes").Want(t, 1, "has no backups")
 	restore("shop", "--to", "latest", "--as", "wiki", "--yes").Want(t, 1, "there already is")
-	w.Cluster.NoDrops = true
-	restore("wiki", "--to", "90m ago", "--yes").Want(t, 1, "nothing was replaced", "too old", "--no-backup")
 	if len(w.Cluster.PostgresRestores) > 0 {
 		t.Fatalf("refused commands have sent %+v", w.Cluster.PostgresRestores)
 	}

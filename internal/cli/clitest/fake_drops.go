@@ -2,7 +2,6 @@ package clitest
 
 import (
 	"context"
-	"net/http"
 	"slices"
 
 	"devctl/api"
@@ -13,7 +12,6 @@ type fakeDrops struct {
 	Dropped     []api.DropRequest
 	DropProblem string // why a drop with a backup fails
 	DropHangs   bool
-	NoDrops     bool // the controllers are from before drops
 	Reopened    bool // by a request to cancel the backup
 	Imports     int  // that the controllers were told about
 
@@ -37,8 +35,6 @@ func (c *fakeCluster) Drop(_ context.Context, req api.DropRequest) (api.Drop, er
 
 func (c *fakeCluster) Drops(context.Context) ([]api.Drop, error) {
 	switch {
-	case c.NoDrops:
-		return nil, &api.Error{Status: http.StatusNotFound, Message: "unknown path"}
 	case c.drop.Step != api.DropClosing, c.DropHangs:
 	case c.DropProblem != "":
 		c.drop.Step = api.DropFailed

@@ -215,7 +215,7 @@ func openJournals(ctx context.Context, sess *session.Session) (from journals, mi
 	return from, nil, err
 }
 
-// logsCommand returns the command that prints the lines on a node, first those that the journal has deleted. An older devctld keeps none.
+// logsCommand returns the command that prints the lines on a node, first those that the journal has deleted.
 func logsCommand(req api.LogsRequest) []string {
 	text, _ := json.Marshal(req) // it is plain data
 	oldFirst := []string{"/bin/sh", "-c", api.Daemon + ` old-logs "$0" 2>/dev/null; exec "$@"`, string(text)}

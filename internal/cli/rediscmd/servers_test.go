@@ -157,21 +157,17 @@ func TestDeleteTakesABackupFirst(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		problem string
-		old     bool
 		flag    string
 		code    int
 		says    string
 	}{
-		"it is saved":                {says: "Backed up Redis server cache"},
-		"the backup fails":           {problem: "the bucket is full", code: 1, says: "devctl redis delete cache --no-backup"},
-		"the user skips it":          {problem: "the bucket is full", flag: "--no-backup", says: "Deleted"},
-		"old controllers":            {old: true, code: 1, says: "nothing was deleted"},
-		"old controllers, no backup": {old: true, flag: "--no-backup", says: "Deleted"},
+		"it is saved":       {says: "Backed up Redis server cache"},
+		"the backup fails":  {problem: "the bucket is full", code: 1, says: "devctl redis delete cache --no-backup"},
+		"the user skips it": {problem: "the bucket is full", flag: "--no-backup", says: "Deleted"},
 	} {
 		w := clitest.NewWorld(t)
 		w.Cluster.Statuses = []api.Status{clitest.Status()}
 		w.Cluster.DropProblem = tc.problem
-		w.Cluster.NoDrops = tc.old
 		w.Cluster.Servers = []api.RedisServerStatus{{RedisServer: api.RedisServer{Name: "cache"}}}
 
 		w.Run(strings.Fields("redis delete cache --yes "+tc.flag)...).Want(t, tc.code, tc.says)

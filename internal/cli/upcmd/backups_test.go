@@ -60,8 +60,6 @@ func TestDestroyNeedsALastBackup(t *testing.T) {
 			prepare: func(w *clitest.World, _ *api.Status) { w.Cluster.DropProblem = "it lacks a volume" }},
 		"it never ends": {flags: "--timeout 10ms", refused: true, says: "not complete after 10ms",
 			prepare: func(w *clitest.World, _ *api.Status) { w.Cluster.DropHangs = true }},
-		"old controllers": {refused: true, says: "`devctl up` upgrades them",
-			prepare: func(w *clitest.World, _ *api.Status) { w.Cluster.NoDrops = true }},
 		"the spec says continue": {refused: true, says: "the disk is full", prepare: func(w *clitest.World, _ *api.Status) {
 			w.Write("stacks/Pulumi.local.yaml", clitest.LocalSpec+"  devctl:destroy: {onFailedBackup: continue}\n")
 			w.Cluster.Refuse = errors.New("the disk is full")

@@ -6,7 +6,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/servicekey"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 )
 
@@ -16,15 +15,11 @@ func (h API) checkKeepsServiceKey(r *http.Request, sent string) error {
 	if err != nil && !errors.Is(err, kind.ErrNoSecret) {
 		return h.Unavailable(r.Context(), err)
 	}
-	return checkServiceKey(r, stored, sent)
+	return checkServiceKey(stored, sent)
 }
 
-// checkServiceKey refuses a sender that would give the generated secrets other values, or undo a rotation of their key.
-func checkServiceKey(r *http.Request, stored, sent string) error {
-	if servicekey.IsRotated(sent) && version.Before(api.VersionOf(r.Header), "0.9.0") { // it takes the whole text for one key
-		return kind.Refuse(http.StatusConflict, "Install devctl "+version.Version+".",
-			"this devctl cannot read the rotated key of the generated secrets, so nothing was changed")
-	}
+// checkServiceKey refuses a sender that would undo a rotation of the key of the generated secrets.
+func checkServiceKey(stored, sent string) error {
 	if sent != "" && sent != stored && servicekey.Contains(stored, sent) {
 		return kind.Refuse(http.StatusConflict, "Get the stack's present state with `devctl stack import`.",
 			"your state is from before the rotation of the stack's keys, so nothing was changed")

@@ -14,9 +14,6 @@ import (
 	"devctl/internal/base/version"
 )
 
-// versioned ends the election keys of 0.8.0.
-const versioned = "-versioned"
-
 // LedKey contains the newest version whose controller has led.
 const LedKey = root + "led"
 
@@ -74,7 +71,7 @@ func queue(ctx context.Context, cli *clientv3.Client, key, name string, lease cl
 
 // versionIn returns the version of the controller that has created an election key.
 func versionIn(key string) string {
-	_, number, _ := strings.Cut(strings.TrimSuffix(key, versioned), "@")
+	_, number, _ := strings.Cut(key, "@")
 	return number
 }
 

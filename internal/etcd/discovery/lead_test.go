@@ -22,8 +22,8 @@ func TestLeadAfterOlder(t *testing.T) {
 		leader       string
 		led, deposed bool // led: this version has led
 	}{
-		{leader: "/1@0.8.0-versioned"},
-		{leader: "/2@0.8.0-versioned", led: true, deposed: true},
+		{leader: "/1@" + version.Last},
+		{leader: "/2@" + version.Last, led: true, deposed: true},
 		{leader: "/5@" + version.Version, led: true},
 		{leader: "/6@99.0.0", led: true},
 	} {

@@ -147,13 +147,8 @@ func (c *Chooser) build(ctx context.Context, w wanted, old api.Service, source *
 	if err := c.checkFlaws(w.service, "is built with", found.Flaws); err != nil {
 		return err
 	}
-	sources := found.Hash
-	if old.Origin != nil && old.Origin.Sources != sources {
-		if err := checkKeepsFiles(w.service, old, *source.Build, found.Withheld); err != nil {
-			return err
-		}
-	}
 
+	sources := found.Hash
 	source.Ref, source.Origin = images.ServiceRef(w.service, sources), &api.Origin{Sources: sources}
 	unchanged := builtFrom(old, sources)
 	unpinned := !slices.ContainsFunc(old.Origin.Pins(), func(p api.Pin) bool { return p.ID != "" })

@@ -65,21 +65,6 @@ func (c *Chooser) CheckCopies(service string, parts []images.Copy) error {
 	return nil
 }
 
-// checkKeepsFiles refuses to take private files out of a running image without being asked. Its program may need them.
-func checkKeepsFiles(service string, old api.Service, b images.Build, withheld []string) error {
-	if len(withheld) == 0 {
-		return nil
-	}
-
-	b.Private = b.Earlier
-	if sources, _ := b.Hash(); sources != old.Origin.Sources { // it has been read before
-		return nil
-	}
-	const text = "the running image of %s has this machine's %s, which the next one would not get: add it to .dockerignore, " +
-		"and give the service its values with env_file or secrets; or name it in a COPY if the image needs it"
-	return fmt.Errorf(text, service, strings.Join(withheld, ", "))
-}
-
 // builtFrom reports whether a running service has its image from the sources with this hash.
 func builtFrom(old api.Service, sources string) bool {
 	return old.Origin != nil && old.Origin.Sources == sources

@@ -141,50 +141,6 @@ func TestPromotedImages(t *testing.T) {
 	}
 }
 
-func TestRunningImageLosesNoVariablesUnasked(t *testing.T) {
-	t.Parallel()
-	const dockerfile = "FROM scratch\nCOPY . ."
-	dir := t.TempDir()
-	writeFile(t, dir, ".env", "KEY=laptop")
-	running := []api.Service{deployed(t, Chooser{}, dir, dockerfile)}
-	choose := func() error {
-		build := &images.Build{Context: dir, Inline: dockerfile, Private: images.Private{Names: []string{".env"}}}
-		return (&Chooser{Running: running}).Choose(t.Context(), api.Service{Name: "web"}, &images.Service{Build: build})
-	}
-
-	if err := choose(); err == nil || !strings.Contains(err.Error(), "the running image of web has this machine's .env") {
-		t.Errorf("without a decision: %v", err)
-	}
-	writeFile(t, dir, ".dockerignore", ".env")
-	if err := choose(); err != nil {
-		t.Errorf("with .dockerignore: %v", err)
-	}
-}
-
-func TestUpgradeOnlyStopsForFilesThatAnImageMayNeed(t *testing.T) {
-	t.Parallel()
-	const dockerfile = "FROM scratch\nCOPY . ."
-	for file, stops := range map[string]bool{"api/.env.production": true, ".env.staging": false, ".DS_Store": false} {
-		dir, _ := filepath.EvalSymlinks(t.TempDir())
-		writeFile(t, dir, file, "KEY=value")
-		running := []api.Service{deployed(t, Chooser{}, dir, dockerfile)}
-		writeFile(t, dir, ".env", "KEY=laptop")
-		build := &images.Build{
-			Context: dir,
-			Inline:  dockerfile,
-			Private: images.Private{Names: []string{".env*"}, Litter: []string{".DS_Store"}},
-			Earlier: images.Private{Names: []string{".env"}},
-			Spare:   []string{filepath.Join(dir, ".env.staging")},
-		}
-
-		err := (&Chooser{Running: running}).Choose(t.Context(), api.Service{Name: "web"}, &images.Service{Build: build})
-
-		if (err != nil) != stops || stops && !strings.Contains(err.Error(), "this machine's "+file+", which") {
-			t.Errorf("%s: got %v, want a refusal: %v", file, err, stops)
-		}
-	}
-}
-
 func TestFlawsOfSources(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -99,12 +99,6 @@ func PlanPostgresRestore(ctx context.Context, s ops.Stack, name, as string, to t
 
 // RestorePostgres restores a server, and waits until its clients can use it.
 func RestorePostgres(ctx context.Context, s ops.Stack, r PostgresRestore, keys Keys) error {
-	if r.Replace != "" && r.Replace != postgresbackups.Waiting && !r.NoBackup {
-		if err := checkDrops(ctx, s); err != nil {
-			return err
-		}
-	}
-
 	s.Show.Start(fmt.Sprintf("Restoring PostgreSQL server %s to %s", r.Name, api.ExactTime(r.From.Time)))
 	data, err := r.open(ctx, keys)
 	if err == nil {

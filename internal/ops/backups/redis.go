@@ -128,9 +128,6 @@ func (r *restoring) restoreServer(ctx context.Context, saved api.SavedServer, op
 		return r.stack.API.OverwriteServer(ctx, r.From.Name, saved, open)
 	}
 
-	if err := checkDrops(ctx, r.stack); err != nil {
-		return err
-	}
 	if err := r.stack.API.RestoreOverServer(ctx, r.From.Name, saved, open); err != nil {
 		return err
 	}

@@ -81,15 +81,6 @@ func (plan Restore) Run(ctx context.Context, s ops.Stack) (Restored, error) {
 	return r.done, nil
 }
 
-// checkDrops refuses a restore in place if the controllers would not save what it replaces.
-func checkDrops(ctx context.Context, s ops.Stack) error {
-	err := s.CheckDrops(ctx)
-	if errors.As(err, new(*ops.DropError)) {
-		return ops.WithNext(fmt.Errorf("nothing was replaced: %w", err), "--no-backup replaces the data anyway")
-	}
-	return err
-}
-
 // explain adds the commands that follow a failed step. left are the parts of the later steps.
 func (r *restoring) explain(err error, failed backup.PartKind, left []backup.Part) error {
 	parts := slices.DeleteFunc(slices.Clone(r.From.Selected), func(p backup.Part) bool { return p.Kind != failed })

@@ -53,7 +53,7 @@ func (l *reader) build(s types.ServiceConfig) *images.Build {
 	}
 	b := &images.Build{
 		Services: []string{s.Name}, Context: s.Build.Context, Inline: s.Build.DockerfileInline, Target: s.Build.Target,
-		Hidden: l.buildSecretFiles(), Private: l.private, Earlier: l.before, Spare: l.spare,
+		Hidden: l.buildSecretFiles(), Private: l.private,
 		CacheFrom: s.Build.CacheFrom, CacheTo: s.Build.CacheTo,
 	}
 	put(&l.builds, s.Name, b)

@@ -175,7 +175,6 @@ configs:
 				Services: []string{"web"},
 				Context:  filepath.Join(dir, "web"), Dockerfile: filepath.Join(dir, "web", "Dockerfile"), Args: map[string]string{"VERSION": "2", "SIZE": "small"},
 				Private: images.Private{Paths: []string{realPath(dir + "/web/password"), realPath(dir + "/web/vars")}, Litter: litter},
-				Spare:   []string{realPath(dir + "/web/vars")},
 			}},
 		},
 	}

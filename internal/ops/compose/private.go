@@ -40,8 +40,6 @@ func privateFiles(spec *stacks.Spec, exports []string) images.Private {
 type withheld struct {
 	git     *gitrepo.Files // shared by all projects
 	mounted images.Private // what mounts leave out
-	before  images.Private // see images.Build.Earlier
-	spare   []string       // see images.Build.Spare
 }
 
 // findPrivate adds the files that are secret by their use. They are the same for all stacks, so that one commit gives
@@ -68,29 +66,13 @@ func (l *reader) findPrivate(spec *stacks.Spec) {
 	variables := slices.DeleteFunc(all.envFiles, func(file string) bool {
 		return filepath.Base(file) == stacks.DefaultEnvFile || images.IsTemplate(file)
 	})
-	l.before = privateIn080(spec, l.vault.Exports)
 	l.private.Paths = slices.Concat(l.private.Paths, realPaths(slices.Concat(all.secrets, variables, l.linkedEnvFiles())))
-
-	l.spare = realPaths(variables)
-	if len(l.unusedVariables()) > 0 {
-		l.spare = slices.DeleteFunc(l.spare, func(path string) bool { return path == realPath(l.appFile) })
-	}
 
 	if !isLaptop(spec) {
 		all.own = append(all.own, l.appFile)
 	}
 	l.mounted = l.private
 	l.mounted.Paths = slices.Concat(l.private.Paths, realPaths(all.own))
-}
-
-// privateIn080 returns what devctl 0.8.0 left out of the images that may still run.
-func privateIn080(spec *stacks.Spec, exports []string) images.Private {
-	private := images.Private{Paths: exports}
-	if !isLaptop(spec) {
-		names := []string{stacks.DefaultEnvFile, localFile, ".env.*.local", ".envrc"}
-		private.Names = slices.DeleteFunc(names, func(name string) bool { return name == spec.VariablesFile() })
-	}
-	return private
 }
 
 // takesFiles reports whether the project has a build or mounts a path of this machine.

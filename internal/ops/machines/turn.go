@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"devctl/api"
-	"devctl/internal/kinds/maintenance/disruption"
 	"devctl/internal/ops"
 )
 
@@ -42,9 +41,6 @@ func TakeTurn(ctx context.Context, s ops.Stack, req api.TurnRequest) (api.TurnRe
 	ctx, cancel := context.WithTimeout(ctx, turnTimeout)
 	defer cancel()
 	answer, err := s.API.TakeTurn(ctx, req)
-	if api.ErrorWith(err, api.ErrorNoRoute) != nil {
-		answer, err = disruption.TakeOldTurn(ctx, s.API, req)
-	}
 	if err != nil {
 		return api.TurnResponse{Objections: []string{err.Error()}}, err
 	}
@@ -55,9 +51,7 @@ func TakeTurn(ctx context.Context, s ops.Stack, req api.TurnRequest) (api.TurnRe
 func endTurn(ctx context.Context, s ops.Stack, node string) {
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerTimeout)
 	defer cancel()
-	if err := s.API.EndTurn(ctx, node); api.ErrorWith(err, api.ErrorNoRoute) != nil {
-		_ = disruption.EndOldTurn(ctx, s.API)
-	}
+	_ = s.API.EndTurn(ctx, node)
 }
 
 func turnOf(node string) api.TurnRequest { return api.TurnRequest{Nodes: []string{node}} }

@@ -23,7 +23,7 @@ const (
 )
 
 // turnKeys are all keys with turns.
-var turnKeys = []string{turnsKey.String(), kind.Maintenance.String(), FaultsKey, claimKey}
+var turnKeys = []string{turnsKey.String(), kind.Maintenance.String(), FaultsKey}
 
 // How long turns last. An interrupted command must not hold up reboots for ever.
 const (
@@ -42,8 +42,7 @@ type Turn struct {
 
 // turnsIn returns the turns that have not expired.
 func turnsIn(s kind.State) []Turn {
-	all := slices.Concat(turnsKey.In(s.Values), claimedTurns(s))
-	return lists.Filter(all, func(t Turn) bool { return t.Machine != "" && s.Time.Before(t.Until) })
+	return lists.Filter(turnsKey.In(s.Values), func(t Turn) bool { return t.Machine != "" && s.Time.Before(t.Until) })
 }
 
 // Machines returns the IDs of those that have their turn.
@@ -92,7 +91,7 @@ type keeper struct{ kind.Controller }
 func newKeeper(c kind.Controller) kind.Keeper {
 	k := keeper{c}
 	return kind.Keeper{
-		Key: turnsKey, Secrets: []string{claimSecret}, Wakes: true,
+		Key: turnsKey, Wakes: true,
 		Routes: []kind.Route{
 			{Method: http.MethodPut, Path: api.PathTurn, Role: api.Admin, Changes: kind.NoData, Handle: httpbody.WithJSON(k.putTurn)},
 			{Method: http.MethodDelete, Path: api.PathTurn, Role: api.Admin, Changes: kind.NoData, Handle: k.deleteTurn},
@@ -135,15 +134,12 @@ func (k keeper) take(ctx context.Context, req api.TurnRequest, scaling bool) (ap
 	if err != nil {
 		return api.TurnResponse{}, fmt.Errorf("store the turn: %w", err)
 	}
-	return answer, k.copyClaim(ctx, s.claimOf(names, until))
+	return answer, nil
 }
 
 func (k keeper) deleteTurn(w http.ResponseWriter, r *http.Request) error {
 	ends := func(t Turn) bool { return t.Node == r.URL.Query().Get("node") }
 	err := turnsKey.Change(r.Context(), k.Store, func(stored *[]Turn) { *stored = slices.DeleteFunc(*stored, ends) })
-	if err == nil {
-		err = k.copyClaim(r.Context(), noClaim)
-	}
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/proxy/haproxy"
 	"devctl/test/program"
@@ -22,7 +21,6 @@ func TestMembersWaitForTheirPorts(t *testing.T) {
 		want   bool
 	}{
 		"all is ready":               {func(*kind.State) {}, true},
-		"an older controller":        {func(s *kind.State) { s.Nodes[main].Version = "0.8.0" }, false},
 		"HAProxy has not reloaded":   {func(s *kind.State) { s.Nodes[worker].LoadBalancer.Config = "old" }, false},
 		"the node does not forward":  {func(s *kind.State) { s.Nodes[data].Redis[0].Direct = true }, false},
 		"the node has not reported":  {func(s *kind.State) { s.Nodes[data].Redis = nil }, false},
@@ -35,9 +33,9 @@ func TestMembersWaitForTheirPorts(t *testing.T) {
 			s := kind.State{
 				Deployment: &d,
 				Nodes: kind.Nodes{
-					main:   {Name: "main-1", Version: version.Version},
-					worker: {Name: "worker-1", Version: version.Version, LoadBalancer: &api.LoadBalancer{Up: 1, Config: loaded}},
-					data:   {Name: "data-1", Version: version.Version, Redis: []api.RedisInstance{{Shard: 1}}},
+					main:   {Name: "main-1"},
+					worker: {Name: "worker-1", LoadBalancer: &api.LoadBalancer{Up: 1, Config: loaded}},
+					data:   {Name: "data-1", Redis: []api.RedisInstance{{Shard: 1}}},
 				},
 				Assignments: []api.Assignment{{Node: "worker-1", Unit: haproxy.UnitName}, {Node: "data-1", Shard: 1}},
 			}

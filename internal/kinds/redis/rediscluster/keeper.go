@@ -127,7 +127,7 @@ func Members(s kind.State) []cluster.Member {
 	}
 	var out []cluster.Member
 	_, assignments := s.Sorted()
-	forwards := s.Deployment.Balancer.Shards > 0 && upgraded(s.Nodes) && reachable(s)
+	forwards := s.Deployment.Balancer.Shards > 0 && reachable(s)
 	for _, a := range assignments {
 		n, known := nodes[a.Node]
 		if a.Shard == 0 || !known {

@@ -8,7 +8,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
-	"devctl/internal/base/version"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis/cluster"
 )
@@ -101,7 +100,7 @@ func bypassing(v kind.View) api.Conditions {
 			switch {
 			case r.Direct:
 				lacks = "does not send clients to the endpoint yet"
-			case r.SharedPort && upgraded(v.Nodes) && hasPortForEach(v.Assignments, r.Shard):
+			case r.SharedPort && hasPortForEach(v.Assignments, r.Shard):
 				lacks = "does not have its own port at the endpoint yet"
 			default:
 				continue
@@ -111,11 +110,6 @@ func bypassing(v kind.View) api.Conditions {
 		}
 	}
 	return nil
-}
-
-// upgraded reports whether all nodes know api.RedisMemberPorts. An older controller would close them as the leader.
-func upgraded(nodes []api.NodeRecord) bool {
-	return !slices.ContainsFunc(nodes, func(n api.NodeRecord) bool { return version.Before(n.Version, "0.9.0") })
 }
 
 // hasPortForEach reports whether each member of a shard can get one of api.RedisMemberPorts.

@@ -56,17 +56,15 @@ func TestUnsavedNodes(t *testing.T) {
 func TestMembersThatShareAPort(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		release string
 		members int
 		want    []string
 	}{
-		"the leader can give it one": {"0.9.0", 4, []string{"redis-1.service on data-1 does not have its own port at the endpoint yet"}},
-		"during an upgrade":          {"0.8.0", 4, nil},
-		"more members than ports":    {"0.9.0", 5, nil},
+		"the leader can give it one": {4, []string{"redis-1.service on data-1 does not have its own port at the endpoint yet"}},
+		"more members than ports":    {5, nil},
 	} {
 		got := bypassing(kind.View{
 			Deployment:  api.Deployment{Redis: api.RedisSpec{Shards: 1, Endpoint: "198.18.0.10"}},
-			Nodes:       []api.NodeRecord{{Name: "data-1", Version: tc.release, Redis: []api.RedisInstance{{Shard: 1, SharedPort: true}}}},
+			Nodes:       []api.NodeRecord{{Name: "data-1", Redis: []api.RedisInstance{{Shard: 1, SharedPort: true}}}},
 			Assignments: slices.Repeat([]api.Assignment{{Shard: 1}}, tc.members),
 		})
 		if !slices.Equal(got.Blocking().Sentences(), tc.want) {
