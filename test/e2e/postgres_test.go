@@ -216,6 +216,10 @@ func TestPostgres(t *testing.T) {
 		s.must(t, "backup", "create") // it waits for a primary
 		s.recovered(t)
 	})
+	s.step(t, "a loop keeps failing", func(t *testing.T, stack *stack) {
+		primary, _ := s.primary(t)
+		failingLoop(t, stack, primary)
+	})
 	s.step(t, "the primaries leave a disk that fills", s.fillingDisk)
 	s.step(t, "the primary's machine is lost with its disk", func(t *testing.T, _ *stack) {
 		primary, _ := s.primary(t)
