@@ -35,14 +35,16 @@ func (s Site) Admission(handlers []haproxy.Instance) haproxy.Admission {
 		return haproxy.Admission{Rules: forgeryRules()}
 	}
 	sections := backend(handlers)
+	var guarded []string
 	for _, g := range s.Guards {
+		guarded = append(guarded, g.Service)
 		if g.Port > 0 {
 			sections += g.backend(handlers)
 		}
 	}
 	callRules, files := s.callRules()
 	rules := forgeryRules() + s.checkRules() + callRules + s.forwardRules()
-	return haproxy.Admission{Rules: rules, Recheck: s.recheckRules(), Sections: sections, Files: append([]api.File{
+	return haproxy.Admission{Guarded: guarded, Rules: rules, Recheck: s.recheckRules(), Sections: sections, Files: append([]api.File{
 		{Path: keyFile, Mode: 0o400, Content: "key ${secret-sha256:" + SecretKey + "}\n"},
 		{Path: SessionsFile, Mode: 0o400, Content: "${secret:" + SecretSessions + "}\n"},
 	}, files...)}

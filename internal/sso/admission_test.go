@@ -46,6 +46,18 @@ func TestOneLinkOpensAllHosts(t *testing.T) {
 	l.newUser().do("POST", late, "").want(410, "")
 }
 
+func TestOtherSpellingsNeedTheLogin(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, testSite())
+	stranger, alice := l.newUser(), l.signedIn("alice@example.com", api.Viewer)
+	stranger.get("https://wiki.test/hooks/a%2Fb%20c").is("GET wiki.test/hooks/a%2Fb%20c with 0 bytes\n")
+	stranger.get("https://wiki.test/%68ooks/").want(401, "Sign in")
+	stranger.get("https://wiki.test/hooks/%2e%2e/vault").want(404, "No service has this address")
+	alice.get("https://wiki.test/caf%C3%A9").is("GET wiki.test/caf%C3%A9 with 0 bytes\n" + asAlice)
+	alice.get("https://wiki.test/%76ault/").want(403, "may not use this page")
+	l.signedIn("bob", api.Admin).get("https://wiki.test/%76ault/").want(200, "GET wiki.test/%76ault/ ")
+}
+
 // A process from before a reload passes on what it cannot deliver. It may have taken the host for an open one.
 func TestSecondPassNeedsALogin(t *testing.T) {
 	t.Parallel()

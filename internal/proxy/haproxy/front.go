@@ -38,6 +38,8 @@ type Site struct {
 
 // Admission decides which requests reach the sites.
 type Admission struct {
+	// Guarded are the services whose requests the Rules check. They get each request that an app could read as theirs.
+	Guarded []string
 	// Rules are http-request lines and then use_backend lines for all encrypted requests. They can use the variables txn.host, in lower
 	// case and without a port, and txn.service, which is not set if no site matches.
 	Rules string
@@ -86,6 +88,9 @@ func (f Front) files() []api.File {
 		fmt.Fprintf(&list, "%s %s\n", hostFile(host), serverNames(host, hosts))
 	}
 	out = append(out, api.File{Path: certificatesFile, Mode: 0o444, Content: list.String()}, api.File{Path: sitesFile, Mode: 0o444, Content: f.routes()})
+	if routes := f.guardedRoutes(); routes != "" {
+		out = append(out, api.File{Path: guardedFile, Mode: 0o444, Content: routes})
+	}
 	return slices.Concat(out, f.Challenges.files(), f.errorPages(), f.Admission.Files)
 }
 
@@ -173,8 +178,8 @@ frontend _front
 backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
-`, api.HashOf(f.routes()), api.HTTPPort, api.HTTPSPort, certificatesFile, ownAnswers, f.lookup(), f.forwarded(),
-		f.Admission.Rules+f.upgradeRule(), chooseBackend, requestLog+f.clientRules(), idleTimeout, setHost)
+`, api.HashOf(f.routes()+f.guardedRoutes()), api.HTTPPort, api.HTTPSPort, certificatesFile, ownAnswers, f.lookup(),
+		f.forwarded(), f.Admission.Rules+f.upgradeRule(), chooseBackend, requestLog+f.clientRules(), idleTimeout, setHost)
 	b.WriteString(f.versionsFrontend())
 
 	eagerChecks := f.countStarting() <= fewStarting
@@ -193,9 +198,9 @@ backend _front.unknown
 // set txn.wildcard.
 func (f Front) lookup() string {
 	find := ",concat(,req.path,/),map_beg(" + sitesFile + ")"
-	rules := "    http-request set-var(txn.site) var(txn.host)" + find + "\n"
+	const otherwise = " unless { var(txn.site) -m found }\n"
+	rules := f.guardedLookup() + "    http-request set-var(txn.site) var(txn.host)" + find + otherwise
 	if slices.ContainsFunc(f.hosts(), api.IsWildcard) {
-		const otherwise = " unless { var(txn.site) -m found }\n"
 		rules += "    http-request set-var(txn.wildcard) var(txn.host),field(2,.,0),regsub(^,*.)" + otherwise
 		rules += "    http-request set-var(txn.site) var(txn.wildcard)" + find + otherwise
 	}
