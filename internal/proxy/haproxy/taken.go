@@ -6,30 +6,60 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 )
 
-// singleBind matches the line of one port, with its address, which may be empty.
-var singleBind = regexp.MustCompile(`(?m)^    bind ([\d.]*):(\d+)( .*)?\n`)
+// bindLine matches the line of a port or a range, with its address, which may be empty.
+var bindLine = regexp.MustCompile(`(?m)^    bind ([\d.]*):(\d+)(?:-(\d+))?( .*)?\n`)
 
 // WithoutTaken removes the ports from a configuration on which another program of this machine listens, and returns them.
 // HAProxy would refuse the whole configuration for one of them.
 func WithoutTaken(config string) (_ string, ports []uint16) {
 	id := ConfigID(config)
-	newID := id
-	config = singleBind.ReplaceAllStringFunc(config, func(line string) string {
-		found := singleBind.FindStringSubmatch(line)
-		at, err := netip.ParseAddrPort(cmp.Or(found[1], "0.0.0.0") + ":" + found[2])
-		if err != nil || !taken(at) {
-			return line
-		}
-		ports = append(ports, at.Port())
-		newID += fmt.Sprint("-", at.Port())
-		return ""
+	config = bindLine.ReplaceAllStringFunc(config, func(line string) string {
+		rest, busy := withoutTaken(line)
+		ports = append(ports, busy...)
+		return rest
 	})
+
+	newID := id
+	for _, port := range ports {
+		newID += fmt.Sprint("-", port)
+	}
 	return strings.Replace(config, description+id, description+newID, 1), ports
+}
+
+// withoutTaken returns the lines for the free ports of a bindLine, and its other ports.
+func withoutTaken(line string) (rest string, ports []uint16) {
+	found := bindLine.FindStringSubmatch(line)
+	host, options := found[1], found[4]
+	first, _ := strconv.Atoi(found[2]) // both have only digits
+	last, _ := strconv.Atoi(cmp.Or(found[3], found[2]))
+	address, err := netip.ParseAddr(cmp.Or(host, "0.0.0.0"))
+	if err != nil {
+		return line, nil
+	}
+
+	keepUpTo := func(end int) {
+		if first <= end {
+			rest += fmt.Sprintf("    bind %s:%d-%d%s\n", host, first, end, options)
+		}
+	}
+	for port := first; port <= last; port++ {
+		if taken(netip.AddrPortFrom(address, uint16(port))) {
+			ports = append(ports, uint16(port))
+			keepUpTo(port - 1)
+			first = port + 1
+		}
+	}
+	if len(ports) == 0 {
+		return line, nil
+	}
+	keepUpTo(last)
+	return rest, ports
 }
 
 // taken binds a socket with HAProxy's options, which share a port with a running HAProxy. It does not listen, because it

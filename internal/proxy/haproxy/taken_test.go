@@ -55,3 +55,21 @@ func TestTakenPortStopsNoOthers(t *testing.T) {
 		return nil
 	})
 }
+
+func TestTakenPortSplitsARange(t *testing.T) {
+	t.Parallel()
+	const host = "127.0.0.20"
+	for _, port := range []string{"17410", "17413"} {
+		other, err := net.Listen("tcp", host+":"+port)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer other.Close()
+	}
+
+	config, ports := WithoutTaken("    bind " + host + ":17410-17414 ssl\n")
+	want := "    bind " + host + ":17411-17412 ssl\n    bind " + host + ":17414-17414 ssl\n"
+	if config != want || !slices.Equal(ports, []uint16{17410, 17413}) {
+		t.Errorf("it leaves out %v, and keeps\n%s", ports, config)
+	}
+}
