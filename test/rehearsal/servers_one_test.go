@@ -12,6 +12,7 @@ import (
 
 	"devctl/api"
 	"devctl/images"
+	"devctl/internal/network/hostnet"
 	"devctl/test/program"
 	"devctl/units"
 )
@@ -105,10 +106,34 @@ func (s *shop) deployDevelopmentFile() {
 	if said := s.must("status"); !strings.Contains(said, ":8080 (closed)") {
 		s.T.Errorf("status does not mark the closed port:\n%s", said)
 	}
+	s.openOnlyOwnPort()
 
 	s.Write("compose.yaml", before)
 	s.Check(os.Remove(filepath.Join(s.Dir, ".env")))
 	s.must("up")
+}
+
+// openOnlyOwnPort opens port 8080, which the proxy already has, but not one that another program has.
+func (s *shop) openOnlyOwnPort() {
+	const own, taken = 8080, 8098
+	server, before := s.nodes["main-1"], s.composeFile()
+	open := func(port int) {
+		s.set("endpoint", map[string]any{"portCidrs": map[int][]string{port: {hostnet.Anywhere}}})
+	}
+	defer s.set("endpoint", nil)
+
+	s.Sh(server, fmt.Sprintf(listenScript, taken))
+	defer s.Sh(server, fmt.Sprintf("systemctl disable --now own-%d.socket", taken))
+	s.Write("compose.yaml", strings.Replace(before, `"8080:8080"`, fmt.Sprintf(`"%d:8080"`, taken), 1))
+	open(taken)
+	said, err := s.run("up")
+	s.wantRefusal(said, err, "main-1", fmt.Sprintf("listens on port %d/tcp", taken))
+	s.scan("main-1")
+
+	s.Write("compose.yaml", before)
+	open(own)
+	s.must("up")
+	s.checkOpen(server.IPv4, own)
 }
 
 func (s *shop) backUp() {

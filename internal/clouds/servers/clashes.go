@@ -1,16 +1,17 @@
 package servers
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/base/arch"
+	"devctl/internal/base/lists"
+	"devctl/internal/kinds"
+	"devctl/internal/network/hostnet"
 	"devctl/stacks"
 	"devctl/units"
 )
@@ -84,24 +85,26 @@ func processorClashes(spec *stacks.Spec, reports map[string]report) []string {
 	return all
 }
 
-// listenerLine finds the protocol, the port, the program and its process in a line of ss.
-var listenerLine = regexp.MustCompile(`^(tcp|udp)(?:\s+\S+){3}\s+\S+:(\d+)\s+\S+(?:\s+users:\(\("([^"]*)",pid=(\d+))?`)
+// takenPorts returns the ports of the stack on which other programs listen. Where devctl is installed, these are the
+// services of Debian's packages, and all that the spec would expose.
+func (r report) takenPorts(spec *stacks.Spec, installed bool) []string {
+	network, _ := parseNetwork(spec.ServerNetwork()) // the spec writes valid JSON
+	return r.refuseListeners(func(l listener) bool {
+		isNeeded := (!installed || l.isPackaged) && spec.ListensOn(l.port.Protocol(), l.port.First)
+		return isNeeded || r.exposes(network, l)
+	})
+}
 
-// takenPorts returns the ports of the stack on which other programs listen. Where devctl is installed, only the
-// services of Debian's packages count as others.
-func (r report) takenPorts(spec *stacks.Spec, installed bool) (all []string) {
-	for _, line := range r.listeners {
-		found := listenerLine.FindStringSubmatch(line)
-		if found == nil || (installed && !slices.Contains(r.packaged, found[4])) {
-			continue
-		}
-		protocol, program := found[1], cmp.Or(found[3], "the kernel")
-		port, _ := strconv.Atoi(found[2]) // it has only digits
-		text := fmt.Sprintf("%s listens on port %d/%s, which the stack needs: stop it, or give it another port",
-			program, port, protocol)
-		if spec.ListensOn(protocol, port) && !slices.Contains(all, text) {
-			all = append(all, text)
-		}
-	}
-	return all
+// exposes reports whether a network would let new clients reach a program that is not devctl's.
+func (r report) exposes(network hostnet.Network, l listener) bool {
+	isOwn := !l.isPackaged && kinds.HasUnitName(l.unit) && !api.IsInstance(l.unit) // clients reach no instance directly
+	return !isOwn && network.Opens(l.port, r.rules)
+}
+
+// refuseListeners returns a problem for each listener that clashes.
+func (r report) refuseListeners(clashes func(listener) bool) []string {
+	return lists.Union(lists.Map(lists.Filter(r.listeners, clashes), func(l listener) string {
+		return fmt.Sprintf("%s listens on port %d/%s, which the stack needs: stop it, or give it another port",
+			l.program, l.port.First, l.port.Protocol())
+	}))
 }

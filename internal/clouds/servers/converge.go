@@ -67,6 +67,9 @@ func (u *update) run(ctx context.Context) error {
 	}
 
 	u.Group.lost = u.state.Lost
+	if err := together(ctx, present, u.checkPorts); err != nil {
+		return err
+	}
 	if err := together(ctx, present, u.prepare); err != nil {
 		return err
 	}

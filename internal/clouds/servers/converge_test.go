@@ -24,6 +24,7 @@ shift $(($# - 2))
 cat >/dev/null
 echo ` + shell.Marker + `
 case $2 in
+*listener=*) [ "$FAILING $1" != "port 2" ] || echo 'listener=tcp LISTEN 0 5 *:8000 *:* users:(("php",pid=9,fd=3))'; exit ;;
 *apt-get*) step=packages ;;
 *devctl-trial*) step=trial; [ "$FAILING" = trial ] || printf '%s=ok\n' started signal reload network ;;
 */dev/tcp/*) step=links; [ "$FAILING" != silent ] || echo 198.18.0.11 ;;
@@ -75,7 +76,8 @@ func recordSteps(t *testing.T, failing string) (c *Cloud, steps func() string) {
 func TestOrderOfSteps(t *testing.T) {
 	const config = `{"ignition": {"version": "3.3.0"}}`
 	g := Group{StackID: "id", Config: config, Secrets: config + "\n"} // Ignition merges no text twice
-	g.Network = `{"range": "198.18.0.0/24", "endpoint": "198.18.0.10"}`
+	g.Network = `{"range": "198.18.0.0/24", "endpoint": "198.18.0.10",
+		"open": [{"ports": {"first": 8000, "last": 8000}, "from": ["0.0.0.0/0"]}]}`
 	const old, away = "old", "away"
 	current := g.Wanted().Node
 	for name, test := range map[string]struct {
@@ -101,6 +103,14 @@ func TestOrderOfSteps(t *testing.T) {
 		"its containers fail": {
 			nodes: []string{old, old, old}, wanted: []int{1, 2, 4}, failing: "trial",
 			steps: "packages trial", problem: "main-4: it cannot run the stack",
+		},
+		"a port was taken since the preview": {
+			nodes: []string{current, current, current}, wanted: []int{1, 2, 3}, failing: "port",
+			problem: "main-2: no firewall was changed: php listens on port 8000/tcp",
+		},
+		"that happens on a new server": {
+			nodes: []string{current}, wanted: []int{1, 2, 3}, failing: "port",
+			steps: "packages trial", problem: "main-2: no firewall was changed",
 		},
 		"a link is closed": {
 			nodes: []string{old}, wanted: []int{1, 2, 3}, failing: "silent", steps: "packages trial network links",

@@ -8,6 +8,7 @@ import (
 
 	"devctl/internal/clouds/servers/install"
 	"devctl/internal/clouds/servers/shell"
+	"devctl/internal/network/hostnet"
 )
 
 //go:embed inspect.sh
@@ -18,13 +19,18 @@ func (c *Cloud) inspect(ctx context.Context, target string) report {
 	if known, found := c.reports.Load(target); found {
 		return known.(report)
 	}
+	r := inspectNow(ctx, target)
+	c.reports.Store(target, r)
+	return r
+}
+
+func inspectNow(ctx context.Context, target string) report {
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, shell.ErrUnreachable)
 	defer cancel()
 	asked := time.Now()
-	text, err := shell.Host{Target: target}.Script(ctx, nil, inspectScript, install.Dir)
+	text, err := shell.Host{Target: target}.Script(ctx, nil, inspectScript, install.Dir, hostnet.ConfirmedFile)
 	r := parseReport(text)
 	r.asked, r.answered, r.err = asked, time.Now(), err
-	c.reports.Store(target, r)
 	return r
 }
 

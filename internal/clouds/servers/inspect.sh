@@ -1,4 +1,5 @@
-# Prints facts about a server as KEY=VALUE, and changes nothing. $1 is devctl's folder with what it has installed.
+# Prints facts about a server as KEY=VALUE, and changes nothing. $1 is devctl's folder with what it has installed,
+# and $2 has the rules of its firewall.
 . /etc/os-release
 echo "system=${ID:-} ${VERSION_ID:-}"
 echo "processor=$(uname -m)"
@@ -26,9 +27,11 @@ for file in /etc/devctl/node.env /var/lib/devctl/etcd/member /var/lib/devctl/etc
 done
 
 { ip -4 -o route show 2>/dev/null || true; } | awk '{print "route=" $1}'
+{ grep -s '^add rule' "$2" || true; } | sed 's/^/rule=/'
 listeners=$(ss -Hlntup 2>/dev/null || true)
 echo "$listeners" | sed 's/^/listener=/'
 for pid in $(echo "$listeners" | grep -o 'pid=[0-9]*' | cut -d = -f 2 | sort -u); do
-	unit=$(grep -os '[^/]*\.service$' "/proc/$pid/cgroup" | tail -n 1)
+	unit=$(grep -os '[^/]*\.service' "/proc/$pid/cgroup" | tail -n 1) # a container has a cgroup below its unit's
+	echo "unit=$pid $unit"
 	if [ -f "/usr/lib/systemd/system/$unit" ] && [ ! -e "/etc/systemd/system/$unit" ]; then echo "packaged=$pid"; fi
 done

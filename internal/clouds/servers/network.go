@@ -23,6 +23,33 @@ const networkScript = `
 systemctl start "$@" || { journalctl --quiet --lines=10 --output=cat --unit="$1" --unit="$2" >&2; exit 1; }
 echo "${SSH_CONNECTION##* }"`
 
+func parseNetwork(text string) (network hostnet.Network, err error) {
+	if err := json.Unmarshal([]byte(text), &network); err != nil {
+		return network, fmt.Errorf("read the description of the network: %w", err)
+	}
+	return network, nil
+}
+
+// checkPorts refuses a firewall that would expose another program. That may have started since the preview.
+func (u *update) checkPorts(ctx context.Context, s Server) error {
+	if u.found[s.Name].applied.Network == u.Wanted().Network {
+		return nil
+	}
+	network, err := parseNetwork(u.Network)
+	if err != nil {
+		return err
+	}
+	now := inspectNow(ctx, s.SSH)
+	if now.err != nil {
+		return fmt.Errorf("list the ports in use: %w", now.err)
+	}
+
+	if taken := now.refuseListeners(func(l listener) bool { return now.exposes(network, l) }); len(taken) > 0 {
+		return fmt.Errorf("no firewall was changed: %s", strings.Join(taken, "; "))
+	}
+	return nil
+}
+
 // connect gives a server its link to the others, and its firewall. Open connections continue.
 func connect(ctx context.Context, g Group, s Server) error {
 	config, err := networkConfig(g, s)
@@ -69,9 +96,9 @@ func confirmFirewall(ctx context.Context, s Server) error {
 
 // networkConfig returns the Ignition config of the layer. It contains the server's key.
 func networkConfig(g Group, s Server) ([]byte, error) {
-	var network hostnet.Network
-	if err := json.Unmarshal([]byte(g.Network), &network); err != nil {
-		return nil, fmt.Errorf("read the description of the network: %w", err)
+	network, err := parseNetwork(g.Network)
+	if err != nil {
+		return nil, err
 	}
 	var self hostnet.Server
 	var peers []hostnet.Server

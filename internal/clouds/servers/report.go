@@ -1,12 +1,15 @@
 package servers
 
 import (
+	"cmp"
 	"errors"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"devctl/api"
 	"devctl/internal/clouds/servers/shell"
 	"devctl/stacks"
 )
@@ -30,8 +33,42 @@ type report struct {
 	droppingTable string   // of nftables
 	leftovers     []string // files that devctl would overwrite
 	routes        []string
-	listeners     []string // lines of ss
-	packaged      []string // the processes among them that Debian's packages have started
+	rules         []string // of devctl's firewall
+	listeners     []listener
+}
+
+// listener is a program that has a port.
+type listener struct {
+	port       api.PortRange
+	program    string
+	unit       string // of systemd, if it runs in a service
+	isPackaged bool   // a package of Debian has started it
+}
+
+// listenerLine finds the protocol, the port, the program and its process in a line of ss.
+var listenerLine = regexp.MustCompile(`^(tcp|udp)(?:\s+\S+){3}\s+\S+:(\d+)\s+\S+(?:\s+users:\(\("([^"]*)",pid=(\d+))?`)
+
+func parseListeners(facts map[string][]string) (all []listener) {
+	unitOf := map[string]string{}
+	for _, line := range facts["unit"] {
+		process, unit, _ := strings.Cut(line, " ")
+		unitOf[process] = unit
+	}
+
+	for _, line := range facts["listener"] {
+		found := listenerLine.FindStringSubmatch(line)
+		if found == nil {
+			continue
+		}
+		port, _ := strconv.Atoi(found[2]) // it has only digits
+		all = append(all, listener{
+			port:       api.PortRange{First: port, Last: port, UDP: found[1] == "udp"},
+			program:    cmp.Or(found[3], "the kernel"),
+			unit:       unitOf[found[4]],
+			isPackaged: slices.Contains(facts["packaged"], found[4]),
+		})
+	}
+	return all
 }
 
 // owner is the content of install.OwnerFile.
@@ -72,8 +109,8 @@ func parseReport(text string) report {
 		droppingTable: first["drops"],
 		leftovers:     all["leftover"],
 		routes:        all["route"],
-		listeners:     all["listener"],
-		packaged:      all["packaged"],
+		rules:         all["rule"],
+		listeners:     parseListeners(all),
 	}
 }
 

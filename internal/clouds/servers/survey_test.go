@@ -3,13 +3,18 @@ package servers
 import (
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/clouds/servers/shell"
+	"devctl/internal/network/hostnet"
 	"devctl/stacks"
+	"devctl/units"
 )
 
 // plain returns the report of a fresh Debian. The given lines win.
@@ -110,6 +115,58 @@ func TestSurvey(t *testing.T) {
 			replaced, away := spec.Servers["main-3"].Machine != "m3", slices.Contains(spec.Away, "main-3")
 			if err != nil || replaced != test.replaced || away != test.third.away() {
 				t.Errorf("error %v, replaced %v, away %v", err, replaced, away)
+			}
+		})
+	}
+}
+
+func TestFirewallExposesNoOtherProgram(t *testing.T) {
+	t.Parallel()
+	spec, err := stacks.Parse("spec", []byte(`config: {"devctl:provider": servers, "devctl:servers": {main-1: {ssh: 203.0.113.1}},
+  "devctl:endpoint": {portCidrs: {8000: [0.0.0.0/0], 8001: [192.0.2.0/24, 198.51.100.0/24], 514/udp: [192.0.2.0/24]}}}`), "prod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	spec.Published, spec.PublishedUDP, spec.UsesUDP = []int{8000, 8001, 8002}, []int{514}, true
+
+	// hasOpen returns the lines of a server whose firewall lets these clients reach a TCP port.
+	hasOpen := func(port int, from ...string) []string {
+		network := hostnet.Network{Open: []hostnet.Opening{{Ports: api.PortRange{First: port, Last: port}, From: from}}}
+		rules, _ := lists.Find(network.Files(hostnet.Server{}, nil), func(f api.File) bool { return path.Ext(f.Path) == ".nft" })
+		return lists.Map(strings.Split(rules.Content, "\n"), func(line string) string { return "rule=" + line })
+	}
+	for name, test := range map[string]struct {
+		protocol  string
+		port      int
+		unit      string
+		rules     []string
+		isRefused bool
+	}{
+		"a program from a shell":      {protocol: "tcp", port: 8000, isRefused: true},
+		"the user's own unit":         {protocol: "tcp", port: 8000, unit: "app-old.service", isRefused: true},
+		"UDP":                         {protocol: "udp", port: 514, isRefused: true},
+		"the other protocol":          {protocol: "udp", port: 8000},
+		"a port that stays closed":    {protocol: "tcp", port: 8002},
+		"the proxy":                   {protocol: "tcp", port: 8000, unit: units.ServicesProxyName},
+		"the relay":                   {protocol: "udp", port: 514, unit: units.RelayName},
+		"the controller":              {protocol: "tcp", port: api.ControllerPort, unit: units.ControllerName},
+		"a port that is already open": {protocol: "tcp", port: 8001, rules: hasOpen(8001, "198.51.100.0/24", "192.0.2.0/24")},
+		"fewer clients":               {protocol: "tcp", port: 8001, rules: hasOpen(8001, hostnet.Anywhere)},
+		"more clients":                {protocol: "tcp", port: 8001, rules: hasOpen(8001, "192.0.2.0/24"), isRefused: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			line := fmt.Sprintf(`listener=%s LISTEN 0 5 0.0.0.0:%d 0.0.0.0:* users:(("php",pid=9,fd=3))`, test.protocol, test.port)
+			c := &Cloud{}
+			c.reports.Store("203.0.113.1", installedAs(1, append(test.rules, line, "unit=9 "+test.unit)...))
+			last := State{Installed: Of(spec), Formed: true}
+			last.Installed[0].Machine = "m1"
+
+			want := "<nil>"
+			if test.isRefused {
+				want = fmt.Sprintf("main-1: php listens on port %d/%s", test.port, test.protocol)
+			}
+			if err := c.Survey(t.Context(), spec, "id", last); !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("got %v, want %s", err, want)
 			}
 		})
 	}

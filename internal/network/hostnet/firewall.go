@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"devctl/api"
 	"devctl/units"
 )
 
@@ -21,6 +22,23 @@ func TryCommand(sshPort int) []string {
 
 // ConfirmCommand returns the command that keeps these rules. It must run in a new connection.
 func ConfirmCommand() []string { return []string{firewallScript, firewallState, "confirm"} }
+
+// ConfirmedFile has the rules that a server keeps.
+const ConfirmedFile = firewallState + "/confirmed.nft"
+
+// Opens reports whether the network lets a client reach a port, and the lines of a ConfirmedFile may not.
+func (n Network) Opens(port api.PortRange, confirmed []string) bool {
+	isConfirmed := func(o Opening, from string) bool {
+		return slices.Contains(confirmed, strings.TrimSpace(accept(o.match(), []string{from})))
+	}
+	for _, o := range n.Open {
+		isNew := func(from string) bool { return !isConfirmed(o, from) }
+		if o.Ports.Overlaps(port) && isNew(Anywhere) && slices.ContainsFunc(o.From, isNew) {
+			return true
+		}
+	}
+	return false
+}
 
 // firewallUnit starts before the network, and does not stop at shutdown. Debian's nftables.service deletes all tables,
 // so the unit follows its restarts and reloads.
@@ -106,10 +124,12 @@ func (n Network) rules(peers []Server) string {
 	}
 	text += accept("tcp dport @ssh", n.Admins)
 	for _, open := range n.Open {
-		text += accept(open.Ports.Protocol()+" dport "+open.Ports.Numbers(), open.From)
+		text += accept(open.match(), open.From)
 	}
 	return text
 }
+
+func (o Opening) match() string { return o.Ports.Protocol() + " dport " + o.Ports.Numbers() }
 
 // accept returns a rule for each range, because the ranges in a set must not overlap.
 func accept(ports string, from []string) (rules string) {
