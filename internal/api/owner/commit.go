@@ -48,9 +48,10 @@ type Order int
 
 // The orders.
 const (
-	Unordered Order = iota // one of the two is unknown, or a shallow clone has the later commit
-	Contains               // it has that commit in its history, or is at it
+	Unordered Order = iota // one of the two is unknown, or that commit may be in the history that a shallow clone lacks
+	Contains               // it has that commit in its history, or its changes after a squash or a rebase
 	Behind                 // that commit descends from the checkout's
 	Earlier                // git cannot connect the two, and the checkout's commit is not the later one
 	Diverged               // each has commits that the other lacks
+	Replaces               // as Diverged, but all that the checkout lacks was committed in its own clone
 )

@@ -23,7 +23,7 @@ func (own Services) commit() api.Commit {
 	return own.Head()
 }
 
-// checkNotOlder refuses files that would undo a newer commit or a newer secret, and otherwise says how new they are.
+// checkNotOlder refuses files that would undo a commit or a newer secret, and otherwise says how new they are.
 // It warns of other work that they replace.
 func (d Deploy) checkNotOlder(running api.Checkout) (*api.Checkout, error) {
 	file, err := secretfile.Read(d.Spec.SecretsFile())
@@ -37,7 +37,7 @@ func (d Deploy) checkNotOlder(running api.Checkout) (*api.Checkout, error) {
 
 	switch {
 	case running.Colleague == "":
-	case order == owner.Diverged:
+	case order == owner.Diverged, order == owner.Replaces:
 		d.Stack.Say("warning: this replaces commit %s of %s, which this checkout lacks.", running.Commit, running.Colleague)
 	case running.Commit.Dirty:
 		d.Stack.Say("warning: this replaces the uncommitted changes that %s has deployed.", running.Colleague)
@@ -79,6 +79,10 @@ func (own Services) refuseOlder(spec *stacks.Spec, file secretfile.File, running
 	if order == owner.Behind || order == owner.Earlier {
 		err := fmt.Errorf("stack %q runs the newer commit %s%s, and this checkout is at %s", spec.Stack, running.Commit, by, own.commit())
 		return ops.WithNext(err, "get that commit with `git pull`; to go back, use %s, or "+allow, "rollback")
+	}
+	if order == owner.Diverged {
+		err := fmt.Errorf("stack %q runs commit %s%s, which this checkout lacks", spec.Stack, running.Commit, by)
+		return ops.WithNext(err, "once that commit is pushed, get it with `git pull --rebase`, or merge its branch; to replace it, "+allow)
 	}
 
 	if names := undoneSecrets(file, running.Secrets); len(names) > 0 {
