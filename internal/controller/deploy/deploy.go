@@ -30,7 +30,6 @@ import (
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/planner"
 )
 
 // API accepts deployments, and changes of their parts.
@@ -164,7 +163,7 @@ func (h API) checkRequest(ctx context.Context, s state.State, req api.DeployRequ
 
 // checkFeasible refuses a deployment that the stack's nodes cannot run.
 func checkFeasible(s state.State, next api.Target) error {
-	if obstacles := obstaclesFor(s, next.WithEnvironments()); len(obstacles) > 0 {
+	if obstacles := s.Obstacles(next.WithEnvironments()); len(obstacles) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: "cannot deploy" + state.Because(strings.Join(obstacles, "\n")),
 			Hint: "Do what the brackets say, if there are any, or undo the change in " + filesOf(s) + "."}
 	}
@@ -240,15 +239,6 @@ func buildsOf(r *http.Request) map[string]time.Time {
 		}
 	}
 	return built
-}
-
-// obstaclesFor returns why the state's owner cannot have a deployment.
-func obstaclesFor(s state.State, next api.Target) []string {
-	var worked []api.Service
-	if s.Worked != nil {
-		worked = slices.Concat(s.Worked.Services, s.Worked.Fallbacks)
-	}
-	return planner.ObstaclesFor(s.Owner(), next, s.Assignments, worked)
 }
 
 var errClosed = kind.Refuse(http.StatusConflict, "`devctl destroy` continues, and `devctl backup cancel` starts its services again.",

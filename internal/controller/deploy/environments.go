@@ -99,7 +99,7 @@ func checkEnvironment(s state.State, req api.EnvironmentRequest, all []api.Envir
 	if err := kinds.CheckCounts(&before.Deployment, after.Deployment); err != nil {
 		return kind.Refuse(http.StatusConflict, "`devctl env list` shows the other environments.", "%v", err)
 	}
-	if obstacles := obstaclesFor(s.For(s.Owners().Environment(req.Name)), after); len(obstacles) > 0 {
+	if obstacles := s.For(s.Owners().Environment(req.Name)).Obstacles(after); len(obstacles) > 0 {
 		return kind.Refuse(http.StatusConflict, "", "%s", strings.Join(obstacles, "\n  "))
 	}
 

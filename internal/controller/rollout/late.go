@@ -119,8 +119,7 @@ func obstacleTo(cluster state.State, restored api.Deployment) string {
 	}
 
 	target := restored.With(cluster.Facts())
-	worked := slices.Concat(cluster.Worked.Services, cluster.Worked.Fallbacks)
-	if found := planner.ObstaclesFor(cluster.Owner(), target.WithEnvironments(), cluster.Assignments, worked); len(found) > 0 {
+	if found := cluster.Obstacles(target.WithEnvironments()); len(found) > 0 {
 		return found[0]
 	}
 	if kinds.CheckLostVolumes(cluster.Deployment, target) != nil {

@@ -78,6 +78,7 @@ func TestMerge(t *testing.T) {
 		"a folder becomes a file":   {tree{"a/b": "1"}, tree{"a/up": "own"}, tree{"a": "2"}, tree{"a": "2", "a.~1~/up": "own"}},
 		"a file becomes a folder":   {tree{"a": "1"}, nil, tree{"a/b": "2"}, tree{"a/b": "2"}},
 		"after an interruption":     {tree{"a": "1", "b": "1"}, tree{"a": "2", temporaryFile: "half"}, tree{"a": "2", "b": "2"}, tree{"a": "2", "b": "2"}},
+		"a damaged record":          {tree{"a": "1"}, tree{"a": "own", recordFile: "{"}, tree{"a": "2"}, tree{"a": "own"}},
 		"a volume with only data":   {nil, tree{"table": "own"}, tree{"table": "laptop", "b": "2"}, tree{"table": "own"}},
 	} {
 		volume := t.TempDir()

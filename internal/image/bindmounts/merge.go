@@ -101,13 +101,14 @@ func (m merger) merge(source string) error {
 	return m.save(record{source, next})
 }
 
-// lastRecord returns the volume's record, or nil if the volume has data that never was a copy.
+// lastRecord returns the volume's record, or nil if the volume has data that never was a copy. The service can
+// damage the record, and must still start then.
 func (m merger) lastRecord() (*record, error) {
 	var last record
 	switch text, err := m.volume.ReadFile(recordFile); {
-	case err == nil:
-		return &last, json.Unmarshal(text, &last)
-	case !errors.Is(err, fs.ErrNotExist):
+	case err == nil && json.Unmarshal(text, &last) == nil:
+		return &last, nil
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	}
 	found, err := fs.ReadDir(m.volume.FS(), ".")
