@@ -27,11 +27,12 @@ func TestRecoverOldBackups(t *testing.T) {
 		{name: "format 2 of 0.3.0", release: "c657627f", repeat: true}, // it names no images
 		{name: "format 2 of 0.6.0", release: "96c08445", repeat: true},
 		{name: "format 2 of 0.7.0", release: "9f5c2a1e", repeat: true},
-		{name: "format 2 of 0.8.0", release: "520acbcf"},
+		{name: "format 2 of 0.8.0", release: "520acbcf", repeat: true},
+		{name: "format 2 of 0.9.0", release: "23079985"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.repeat {
-				size.Repeat(t, "the backup of 0.8.0 has the same test")
+				size.Repeat(t, "the backup of 0.9.0 has the same test")
 			}
 			s := &shop{stack: newStack(t, "e2eoldbackup", "198.18.165.0/24")}
 			s.withOneMain(t)

@@ -1,0 +1,3 @@
+name: devctl
+description: From a short spec to a running, self-healing cluster
+runtime: go
