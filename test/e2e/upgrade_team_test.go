@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/api"
 	"devctl/test/browser"
 	"devctl/test/poll"
 )
@@ -18,6 +19,30 @@ var withWiki = strings.Replace(drained, "volumes: {data: }", `  wiki:
     volumes: ["pages:/data"]
     x-devctl: {host: wiki.test, auth: true, postgres: shop}
 volumes: {data: , pages: {x-devctl: {replicated: true}}}`, 1)
+
+// withOwnDatabase adds a service to withWiki that counts as MySQL, because of its volume.
+var withOwnDatabase = strings.Replace(withWiki, "volumes: {data: ,", `  db: {build: ./web, expose: [8080], volumes: ["rows:/var/lib/mysql"]}
+volumes: {rows: , data: ,`, 1)
+
+// crashOwnDatabase kills a database that has served. 0.9.0 then takes it for half filled, and never starts it again.
+// check expects it to run with its file.
+func crashOwnDatabase(t *testing.T, old *stack) (check func(upgraded *stack)) {
+	t.Helper()
+	const table = api.VolumesDir + "/rows/_data/table"
+	worker := home(t, old.complete(t), "app-db-1.service")
+	docker(t, "exec", worker.ID, "sh", "-ec", "echo rows >"+table+"; podman kill app-db-1")
+	old.waitStatus(t, "the release keeps the database down", func(st api.Status) error {
+		if len(st.Conditions.With("volume-half-filled")) == 0 {
+			return fmt.Errorf("the problems are %q", st.Problems)
+		}
+		return nil
+	})
+
+	return func(s *stack) {
+		s.awaitOutput(t, "db-1", "exec", "db", "--", "/app", "get", "http://127.0.0.1:8080/")
+		s.awaitOutput(t, "rows", "exec", worker.Name, "--", "cat", table)
+	}
+}
 
 // wikiUsers use the wiki that a release has started.
 type wikiUsers struct {

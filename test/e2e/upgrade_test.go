@@ -32,7 +32,7 @@ func TestUpgrade(t *testing.T) {
 	endpoint := "http://" + s.endpoint()
 	old := s.withRelease(t, latestRelease)
 	s.editSpec(t, "{port: 8080}", "{port: 8090}") // a service has the page's port
-	s.serve(t, withWiki)
+	s.serve(t, withOwnDatabase)
 
 	old.must(t, "up", "--yes")
 	old.must(t, "exec", "keeper", "--", "/app", "note", "kept")
@@ -51,6 +51,7 @@ func TestUpgrade(t *testing.T) {
 		t.Error("no node runs Redis")
 	}
 
+	checkDatabase := crashOwnDatabase(t, old)
 	writer := startTraffic(t, "a client of all shards", settingAndGetting(s.client(t, advised), "upgrade-"))
 	stop := mixedLoad(t, endpoint)
 	s.keepOldNodes(t, "main-3", "worker-2", "data-3")
@@ -66,6 +67,7 @@ func TestUpgrade(t *testing.T) {
 	writeAndReadBack(t, s.client(t), "after")
 	users.check(t, s)
 	checkServer(s)
+	checkDatabase(s)
 	waitForPage(t, endpoint+":8082/note", "kept")
 	if state := s.must(t, "stack", "export", "-").stdout; !strings.Contains(state, fmt.Sprintf("%q: %d", version.StateOutput, version.StateFormat)) {
 		t.Error("the state does not say its format")
