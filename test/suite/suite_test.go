@@ -156,8 +156,8 @@ func TestRunsContinue(t *testing.T) {
 	}
 	p.wantRun("faults", "", "Chaos")
 	p.wantRun("faults", "", "")
-	p.wantRun("all", "INTERRUPT=TestNew", "Services New")
-	p.wantRun("all", "", "New Login Dist Tutorial Upgrade Other AWS ServersGrow")
+	p.wantRun("all", "INTERRUPT=TestNew", "Other Services New")
+	p.wantRun("all", "", "New Login Dist Tutorial Upgrade AWS ServersGrow")
 	p.wantRun("kernel", "", "KernelServer")
 	p.wantRun("TestLogin", "", "Login")
 	p.write("docs/architecture.md", "")
@@ -176,6 +176,19 @@ func TestRunsContinue(t *testing.T) {
 	p.write("changed", "")
 	p.wantRun("faults", "FAIL=TestController", "Controller Trouble Chaos")
 	p.wantRun("faults", "", "Controller")
+}
+
+func TestFailedTestsRunFirstAfterAFix(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	const stacks = "Trouble Services Chaos New Login Dist Tutorial Upgrade"
+	p.wantRun("all", "FAIL=TestServersGrow", "Controller Other "+stacks+" AWS ServersGrow")
+	p.write("fix", "first")
+	p.wantRun("all", "FAIL=TestServersGrow", "ServersGrow Controller Other "+stacks+" AWS")
+	p.write("fix", "second")
+	p.wantRun("all", "FAIL=TestOther", "ServersGrow Controller Other "+stacks+" AWS")
+	p.write("fix", "third")
+	p.wantRun("all", "FAIL=TestOther", "Other Controller "+stacks+" AWS ServersGrow")
 }
 
 func TestPackagesThatReadTheManualRunAgain(t *testing.T) {
