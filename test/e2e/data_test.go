@@ -70,6 +70,7 @@ func TestPrimaryLost(t *testing.T) {
 		})
 	}
 	t.Run("a node with two of three primaries is removed", func(t *testing.T) { loseMostPrimaries(t, s) })
+	s.cutPower(t)
 	t.Run("a Redis that is full gives a first copy", func(t *testing.T) { copyFull(t, s) })
 }
 

@@ -25,6 +25,8 @@ func TestDiskFull(t *testing.T) {
 	s := newStack(t, "e2edisk", "198.18.61.0/24")
 	s.withOneWorker(t)
 	s.must(t, "up", "--yes")
+	s.healthy(t, s.nodeCount(t))
+	s.cutPower(t)
 	st := s.healthy(t, s.nodeCount(t))
 	first := st.Redis.Shards[0]
 	home, spare := node(t, st, first.Primary.Node), node(t, st, first.Replicas[0].Node)

@@ -190,5 +190,6 @@ func TestDockerDiesHalfWay(t *testing.T) {
 	}
 	s.must(t, "up", "--yes")
 	s.healthy(t, s.nodeCount(t))
+	s.finish(t)
 	s.step(t, "destroy without state and spec", destroyWithoutStateAndSpec)
 }

@@ -157,6 +157,9 @@ func TestInterrupted(t *testing.T) {
 			return // the stack is now in an unknown state
 		}
 	}
+	if !isUp {
+		s.must(t, "up", "--yes") // the test ends with the journals
+	}
 }
 
 // interrupt interrupts a command and runs the next one.

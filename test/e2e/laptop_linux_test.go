@@ -61,6 +61,7 @@ func TestDockerInVM(t *testing.T) {
 	t.Run("restart of Docker", l.restartDocker)
 	t.Run("main job next to it", l.mainJob)
 	t.Run("on Linux itself", l.withoutGateway)
+	l.finish(t)
 	l.must(t, "destroy", "--yes", "--no-backup")
 	if left := docker(t, "ps", "--all", "--format", "{{.Names}}"); left != "" {
 		t.Errorf("destroy has left %s", left)

@@ -99,6 +99,7 @@ func TestLastBackup(t *testing.T) {
 	}
 	writer.wantAll(t, s.countWrites(t, "shop"))
 	lines.wantAll(t, s.countLines(t, "uploads/_data/writes"))
+	s.finish(t)
 
 	docker(t, "stop", "devctl-"+s.name+"-supervisor")
 	docker(t, "kill", "devctl-"+s.name+"-worker-1")

@@ -223,5 +223,6 @@ func TestLogin(t *testing.T) {
 			s.killLeadingController(t)
 		}
 		awaitPage(t, p, "https://ci.test/whoami", "Your address is not verified") // it has asked the provider again
+		s.finish(t)                                                               // while the provider runs
 	})
 }

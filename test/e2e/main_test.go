@@ -89,6 +89,7 @@ func TestFromNothingToDestroyed(t *testing.T) {
 	s.step(t, "redis bench leaves no keys", benchLeavesNoKeys)
 	s.step(t, "an open cluster serves GIRS' client", openForGIRS)
 
+	s.finish(t)
 	s.step(t, "destroy asks for the name", destroyAsksForTheName)
 	if out, _ := exec.Command("pgrep", "--full", "--list-full", s.home).CombinedOutput(); len(out) > 0 {
 		t.Errorf("processes of the stack are left:\n%s", out)

@@ -17,6 +17,7 @@ func destroyNeighbour(t *testing.T, s *stack) {
 	other.home, other.env = s.home, []string{"DOCKER_HOST=" + address}
 	other.small(t)
 	upWithoutSocket(t, other)
+	other.finish(t)
 
 	w := startTraffic(t, "the neighbour's client", setting(s.strict(t), "writer-"))
 	w.more(t, 20)

@@ -158,6 +158,7 @@ func TestSecretsStaySecret(t *testing.T) {
 		}
 	}
 
+	s.finish(t)
 	destroyed := s.must(t, "destroy", "--yes")
 	look("the command", "destroy", []byte(destroyed.stdout+destroyed.stderr))
 	files(t, s.home, func(path string, _ fs.FileMode, data []byte) {

@@ -57,6 +57,7 @@ func TestSpareWorkers(t *testing.T) {
 		return nil
 	})
 	s.step(t, "follow the load", func(t *testing.T, s *stack) { followLoad(t, s, kib) })
+	s.finish(t)
 	s.must(t, "destroy", "--yes", "--no-backup")
 	if left := s.labelled(t); len(left) > 0 {
 		t.Errorf("destroy left %v", left)

@@ -34,13 +34,15 @@ type stack struct {
 	env    []string // added to the test's environment
 	within []string // the command that runs devctl, if it does not run directly
 
+	progress *progress
+
 	// These values do not change while the stack exists, so they are cached.
 	redis       *outputs
 	controllers *api.Client
 }
 
 // newStack creates a project from the shipped spec, with another name and network, and without its pages. It first destroys what
-// an earlier run of the test left. When the test ends, it destroys everything.
+// an earlier run of the test left. When the test ends, it calls finish, and destroys everything.
 func newStack(t *testing.T, name, cidr string) *stack {
 	t.Helper()
 	size.Long(t, "it needs its own stack")
@@ -55,6 +57,7 @@ func newQuickStack(t *testing.T, name, cidr string) *stack {
 		t.Fatal(err)
 	}
 	s := &stack{name: name, cidr: cidr, dir: t.TempDir(), home: t.TempDir(), binary: filepath.Join(root, "bin", "devctl")}
+	s.progress = &progress{}
 	if _, err := os.Stat(s.binary); err != nil {
 		t.Fatalf("%v: run `make build` first", err)
 	}
@@ -78,6 +81,7 @@ func newQuickStack(t *testing.T, name, cidr string) *stack {
 		s.discard(t, emptyHome)
 		s.removeContainers(t)
 	})
+	t.Cleanup(func() { s.finishAtTheEnd(t) })
 	return s
 }
 
@@ -92,11 +96,15 @@ func (s *stack) discard(t *testing.T, emptyHome string) {
 	}
 }
 
-// step runs a subtest on the stack. If it fails, the test ends, because later steps need a healthy stack.
+// step runs a subtest on the stack. After a failure, later steps still run if they can.
 func (s *stack) step(t *testing.T, name string, run func(*testing.T, *stack)) {
 	t.Helper()
-	if !t.Run(name, func(t *testing.T) { run(t, s) }) {
+	passed, continues := s.progress.steps.Run(t, name, s.aftermath(t), func(t *testing.T) { run(t, s) })
+	if !continues {
 		t.FailNow()
+	}
+	if !passed {
+		s.evidence(t) // later steps push it out of the journals
 	}
 }
 
@@ -207,6 +215,9 @@ func (s *stack) run(t *testing.T, args ...string) result {
 	err := cmd.Run()
 	r := result{stdout: stdout.String(), stderr: stderr.String(), code: cmd.ProcessState.ExitCode(), took: time.Since(start)}
 	note(t, "devctl %s: exit %d after %v", strings.Join(args, " "), r.code, r.took.Round(10*time.Millisecond))
+	if args[0] == "up" && r.code == 0 {
+		s.progress.hasRun.Store(true)
+	}
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		note(t, "devctl %s: %v", strings.Join(args, " "), err)
@@ -539,11 +550,8 @@ func (s *stack) evidence(t *testing.T) {
 	t.Helper()
 	r := s.run(t, "status", "--verbose")
 	note(t, "status:\n%s%s", r.stdout, r.stderr)
-	// A stack may have its own Docker.
 	ask := func(args ...string) string {
-		cmd := exec.Command("docker", args...)
-		cmd.Env = append(os.Environ(), s.env...)
-		out, err := cmd.CombinedOutput()
+		out, err := s.ownDocker(args...).CombinedOutput()
 		if err != nil {
 			return fmt.Sprintf("%s(%v)", out, err)
 		}

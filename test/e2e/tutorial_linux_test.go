@@ -51,6 +51,9 @@ func TestTutorial(t *testing.T) {
 		case "console":
 			for _, step := range strings.Split("\n"+text, "\n$ ")[1:] {
 				command, shown, _ := strings.Cut(step, "\n")
+				if command == "devctl destroy" {
+					r.finish(t)
+				}
 				r.follow(t, command, shown)
 			}
 		default:

@@ -27,6 +27,7 @@ func TestInitForATeam(t *testing.T) {
 	s.dir, s.env = t.TempDir(), append(s.env, "DEVCTL_PASSPHRASE=of the team")
 	state := t.TempDir()
 	t.Cleanup(func() { s.run(t, "destroy", "--yes", "--no-backup") }) // before its folders are removed
+	defer s.finish(t)
 	initProject := func(s *stack) {
 		s.write(t, "compose.yaml", variablesFile)
 		s.write(t, "web/Dockerfile", "FROM scratch\nCOPY app /app\nCOPY Dockerfile /data/note\nENTRYPOINT [\"/app\"]\n")

@@ -89,6 +89,7 @@ func TestWorkingMains(t *testing.T) {
 	s.step(t, "deploy names a silent server", s.silentServer)
 	s.step(t, "up waits for the databases that it restarts", s.replaceOnlyNode)
 	only = node(t, s.healthy(t, 1), "main-1")
+	s.cutPower(t)
 	s.step(t, "the way out of a full disk", s.fillOnlyDisk)
 	s.step(t, "the disk is full", func(t *testing.T, _ *stack) {
 		onNode(t, moveEtcdToSmallDisk)

@@ -26,6 +26,7 @@ func TestKernelLocal(t *testing.T) {
 	requireEmulation(t)
 	lab.RunServers(t, func(servers *lab.Servers) {
 		servers.Patience = emulatedWait
+		servers.StackInGuest = true
 		l := &laptop{Servers: servers}
 		servers.RunSteps([]lab.Step{
 			{Name: "boot", Run: l.boot},

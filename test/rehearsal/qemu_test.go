@@ -74,6 +74,7 @@ func TestKernelWorker(t *testing.T) {
 		}
 		expect("dmesg | grep --count --max-count=1 'Memory cgroup out of memory'", "1")
 		poll.Until(t, "the service after its restart", serves)
+		l.Aftermath().ReadJournals(t)
 	})
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/engine/fakeprovider"
+	"devctl/test/aftermath"
 	"devctl/test/clouds/account"
 	"devctl/test/clouds/example"
 	"devctl/test/poll"
@@ -49,8 +50,11 @@ type Lab struct {
 	Program  string        // if set, it runs in place of bin/devctl
 	Patience time.Duration // if set, Until waits this long
 
+	StackInGuest bool // the test runs devctl in an emulated machine, so the lab cannot ask the stack
+
 	Hang atomic.Bool // while it is set, new machines ignore their user data, and so never join
 
+	steps  aftermath.Steps
 	orders string   // the file of -hold
 	lan    *Servers // see AddServers
 

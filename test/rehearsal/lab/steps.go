@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"devctl/test/aftermath"
 	"devctl/test/poll"
 	"devctl/test/program"
 )
@@ -23,40 +24,43 @@ type Step struct {
 // Holds reports whether -hold is set. The programs in bin may then change between steps.
 func Holds() bool { return *hold }
 
-// RunSteps runs each step as a subtest, until one fails. With -hold, it then waits for an order.
-func (l *Lab) RunSteps(steps []Step) { l.runSteps(steps, l.saveJournals) }
+// RunSteps runs each step as a subtest, and adds the step "aftermath". After a failure, later steps still run if they can.
+// With -hold, it waits for an order instead.
+func (l *Lab) RunSteps(steps []Step) { l.runSteps(steps, l.Aftermath(), l.saveJournals) }
 
 // RunSteps is that of a Lab, with the journals of the servers.
-func (l *Servers) RunSteps(steps []Step) { l.runSteps(steps, l.ShowJournals) }
+func (l *Servers) RunSteps(steps []Step) { l.runSteps(steps, l.Aftermath(), l.ShowJournals) }
 
-func (l *Lab) runSteps(steps []Step, explain func()) {
+func (l *Lab) runSteps(steps []Step, stack aftermath.Stack, explain func()) {
+	steps = l.withAftermath(steps, stack)
 	for i := 0; i < len(steps); {
+		passed, continues := l.runStep(steps[i], stack)
+		if !passed {
+			explain()
+		}
 		switch {
-		case l.runStep(steps[i], explain):
-			i++
-		case *hold:
+		case !passed && *hold:
 			i = l.awaitOrder(steps, i)
+		case continues:
+			i++
 		default:
 			return
 		}
 	}
 }
 
-func (l *Lab) runStep(step Step, explain func()) (passed bool) {
+func (l *Lab) runStep(step Step, stack aftermath.Stack) (passed, continues bool) {
 	if *hold {
 		l.writeTools()
 	}
 	begun := time.Now()
-	passed = l.Whole.Run(step.Name, func(t *testing.T) {
+	passed, continues = l.steps.Run(l.Whole, step.Name, stack, func(t *testing.T) {
 		l.T = t
+		t.Cleanup(func() { l.T = l.Whole })
 		step.Run()
 	})
-	l.T = l.Whole
-	if !passed {
-		explain()
-	}
 	l.T.Logf("step %s took %v, passed: %t", step.Name, time.Since(begun).Round(time.Second), passed)
-	return passed
+	return passed, continues
 }
 
 // writeTools writes the scripts that holdHelp describes, and removes the last order.

@@ -161,9 +161,14 @@ func (m *Machine) Shutdown() error {
 	return err
 }
 
-// Kill is a loss of power. The link goes first, so that no peer learns that its connections have ended.
+// Kill is a loss of power, after which the machine stays off.
 func (m *Machine) Kill() error {
 	defer m.Stopped.Store(true)
+	return m.Crash()
+}
+
+// Crash is a loss of power until FinishReboot. The link goes first, so that no peer learns that its connections have ended.
+func (m *Machine) Crash() error {
 	_, _ = program.Output("ip", "link", "delete", m.Link) // a machine that has stopped has none
 	_, err := program.Output("docker", "stop", "-t", "0", m.Container)
 	return err
