@@ -2,6 +2,7 @@ package images
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"io/fs"
@@ -16,6 +17,8 @@ import (
 // Flaws collects the files of a build or a mount that would not work on a stack, by their names.
 type Flaws struct {
 	Git Git // may be nil
+	// WayOut says how to do without the first of the files that Git has not fetched. It may be empty.
+	WayOut string
 
 	submodules []string // that are empty
 	pointers   []string // of Git LFS
@@ -66,6 +69,9 @@ func startOf(path string) []byte {
 	return start
 }
 
+// FirstLacking returns the name of the first file that Git has not fetched, or "".
+func (f Flaws) FirstLacking() string { return cmp.Or(slices.Concat(f.submodules, f.pointers)...) }
+
 // Lack names what Git has not fetched, and how to get it. It is empty if the files are complete.
 func (f Flaws) Lack() string {
 	var what, commands []string
@@ -80,8 +86,13 @@ func (f Flaws) Lack() string {
 	if len(what) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s: run %s. For CI, write the jobs again with `devctl ci init`",
+
+	text := fmt.Sprintf("%s: run %s. For CI, write the jobs again with `devctl ci init`",
 		strings.Join(what, ", and "), strings.Join(commands, " and "))
+	if f.WayOut != "" {
+		text += ". If the service does not need it, " + f.WayOut
+	}
+	return text
 }
 
 // Warning names the scripts that Linux cannot start, or is empty. A Dockerfile may still convert them.

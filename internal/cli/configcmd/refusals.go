@@ -7,6 +7,7 @@ import (
 
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/session"
+	"devctl/internal/image/pins"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/stacks"
@@ -28,7 +29,16 @@ func loadServices(sess *session.Session, spec *stacks.Spec) ([]compose.Service, 
 		sess.Warn([]stacks.Problem{{File: spec.ComposeFiles()[0], Message: "this machine cannot deploy it without " +
 			strings.Join(vault.Missing, ", ") + ": " + sess.Command("secrets list") + " lists the stack's secrets"}})
 	}
-	return services, err
+	if err != nil {
+		return services, err
+	}
+
+	for _, s := range services {
+		if err := pins.CheckFetched(s.Name, spec.NodeArchitecture(), s.Source.Build, s.Parts); err != nil {
+			return services, &ops.InputError{Err: err}
+		}
+	}
+	return services, nil
 }
 
 // checkRefusals returns why the controllers or the cloud would refuse a spec whose keys are all valid.

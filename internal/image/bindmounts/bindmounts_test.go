@@ -156,3 +156,20 @@ func TestPrivateFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestWalkLeavesOutExcludedPaths(t *testing.T) {
+	t.Parallel()
+	c := images.Copy{
+		Source:      tree{"a": "1", "logo": "1", "covered": "1", "theme/b": "1"}.write(t, t.TempDir()),
+		Hollow:      []string{"covered", "logo", "theme"},
+		MountPoints: []string{"covered"},
+	}
+	var names []string
+	must(t, Walk(c, func(name string, _ fs.FileInfo) error {
+		names = append(names, name)
+		return nil
+	}))
+	if diff := cmp.Diff([]string{".", "a", "covered", "theme"}, names); diff != "" {
+		t.Errorf("the names (-want +got):\n%s", diff)
+	}
+}

@@ -15,11 +15,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"devctl/images"
 )
 
-// Walk visits the files, folders and links of a copy, except private ones. The first name is ".", for the source itself.
+// Walk visits the files, folders and links of a copy, except private and excluded ones. The first name is ".", for the source itself.
 func Walk(c images.Copy, visit func(name string, info fs.FileInfo) error) error {
 	root, err := filepath.EvalSymlinks(c.Source)
 	if err != nil {
@@ -37,7 +38,8 @@ func Walk(c images.Copy, visit func(name string, info fs.FileInfo) error) error 
 		private = private && name != "." // the mount names it
 
 		isMountPoint := slices.Contains(c.MountPoints, name)
-		skip := path.Base(name) == ".git" || private && !isMountPoint
+		isLeftOut := private || !entry.IsDir() && slices.Contains(c.Hollow, name)
+		skip := path.Base(name) == ".git" || isLeftOut && !isMountPoint
 		if !skip && entry.Type()&^(fs.ModeDir|fs.ModeSymlink) == 0 {
 			info, err := entry.Info()
 			if err != nil {
@@ -73,6 +75,10 @@ func Inspect(c images.Copy) (images.Flaws, error) {
 		}
 		return flaws.Check(filepath.Join(filepath.Base(c.Source), name), filepath.Join(root, name), info)
 	})
+
+	if name, inside := strings.CutPrefix(flaws.FirstLacking(), filepath.Base(c.Source)+"/"); inside {
+		flaws.WayOut = fmt.Sprintf("add `x-devctl: {exclude: [%q]}` to the mount, as `devctl docs volumes` shows", name)
+	}
 	return flaws, err
 }
 

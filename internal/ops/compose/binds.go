@@ -68,7 +68,7 @@ func (l *reader) findSources(details types.ConfigDetails) {
 	for _, file := range slices.Backward(slices.Sorted(maps.Keys(l.sources))) { // a folder comes after what is in it
 		s := l.sources[file]
 		s.written = spelling(cmp.Or(written[[2]string{s.mounts[0].service, s.mounts[0].Target}], file))
-		s.Hollow = l.hollow(s)
+		s.Hollow = lists.Union(l.hollow(s), l.excluded(s))
 		s.MountPoints = l.mountPoints(s)
 		if l.refuseEmptySubmodule(s.mounts[0].key(), file) { // it would become an empty volume
 			continue
@@ -171,7 +171,7 @@ func within(folder, file string) (string, bool) {
 // hollow returns the folders in a source that are not copied: data folders, and those that other mounts hide in every container.
 func (l *reader) hollow(s *source) (names []string) {
 	for file, inner := range l.sources {
-		if name, in := within(s.Source, file); in && inner.kept && !inner.copied {
+		if name, in := within(s.Source, file); in && inner.kept && !inner.copied && !inner.isFile {
 			names = append(names, name)
 		}
 	}
@@ -187,6 +187,29 @@ func (l *reader) hollow(s *source) (names []string) {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// excluded returns the paths in a source that its mounts leave out. All of them get the same files, so they must agree.
+func (l *reader) excluded(s *source) (first []string) {
+	for i, m := range s.mounts {
+		var e struct {
+			Exclude []string `json:"exclude"`
+		}
+		err := decode(m.Extensions[extensionKey], &e)
+		names := lists.Union(lists.Map(e.Exclude, filepath.Clean))
+		isOutside := func(name string) bool { return name == "." || !filepath.IsLocal(name) }
+
+		switch {
+		case err != nil || slices.ContainsFunc(names, isOutside):
+			l.report(m.key(), "has an invalid %s, must be like {exclude: [docs/theme]}, with paths inside %s", extensionKey, s.written)
+		case i == 0:
+			first = names
+		case !slices.Equal(names, first):
+			l.report(m.key(), "excludes other paths from %s than service %s, but all its mounts get the same files: "+
+				"give them the same %s", s.written, s.mounts[0].service, extensionKey)
+		}
+	}
+	return first
 }
 
 var (

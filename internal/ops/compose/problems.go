@@ -171,11 +171,18 @@ func (l *reader) refuseMisplaced(d document, n *yaml.Node, path []string) {
 		case !strings.HasPrefix(child.Value, "x-"): // other extensions may hold anchors for any place
 			l.refuseMisplaced(d, n.Content[i+1], append(slices.Clip(path), child.Value))
 		case child.Value != extensionKey, len(path) == 0 && l.inSpec(d.file), len(path) == 2 && (path[0] == "services" || path[0] == "secrets" || path[0] == "volumes"):
+		case len(path) == 3 && path[0] == "services" && path[2] == "volumes" && isBind(n):
 		default:
 			l.add(stacks.Problem{File: d.file, Line: child.Line, Column: child.Column, Path: strings.Join(append(slices.Clip(path), extensionKey), "."),
 				Message: "has no effect here: write it directly in a service or a secret, or at the top of a file that the spec names"})
 		}
 	}
+}
+
+// isBind reports whether an item of a service's volumes is a bind mount.
+func isBind(item *yaml.Node) bool {
+	var mount struct{ Type string }
+	return item.Decode(&mount) == nil && mount.Type == "bind"
 }
 
 // checkKeys reports repeated keys, and keys with a no-break space around them.
