@@ -48,6 +48,8 @@ type RollbackRequest struct {
 	Base   string `json:"base"`   // as in a ServicesRequest
 	// RunTasks means that the release's Tasks run as in a deployment. Otherwise they count as finished.
 	RunTasks bool `json:"runTasks,omitempty"`
+	// AllowDataLoss has the names of the LeftData that services may leave, with commas between them.
+	AllowDataLoss string `json:"allowDataLoss,omitempty"`
 }
 
 // History is the response of GET /v1/history.

@@ -51,6 +51,8 @@ type Error struct {
 	Hint    string     `json:"hint,omitempty"`  // what to do next
 	Role    AccessRole `json:"role,omitempty"`  // the caller's role, if the route needs a higher one
 	Field   string     `json:"field,omitempty"` // with ErrorUnknownField
+	// Left is set with ErrorLeavesData. The pointer keeps Error comparable.
+	Left *[]LeftData `json:"left,omitempty"`
 }
 
 // ErrorCode names the cause of an Error. Programs decide by it, because messages may change in any release.
@@ -62,6 +64,7 @@ const (
 	ErrorNoRoute      ErrorCode = "no-route"      // the controller is too old for the path
 	ErrorUnknownField ErrorCode = "unknown-field" // or for a field of the request
 	ErrorVolumeLost   ErrorCode = "volume-lost"   // a service cannot change until its volume is back
+	ErrorLeavesData   ErrorCode = "leaves-data"   // services would lack their data, and the request does not allow that
 )
 
 // ErrorWith returns the Error in err if it has this code, or nil.

@@ -14,7 +14,10 @@ import (
 	"devctl/api"
 	"devctl/internal/agent/execd"
 	"devctl/internal/agent/volumesizes"
+	"devctl/internal/api/httpbody"
 	"devctl/internal/base/backoff"
+	"devctl/internal/base/lists"
+	"devctl/internal/image/bindmounts"
 	"devctl/internal/kinds"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/pki"
@@ -33,6 +36,7 @@ func routesOf(c Config, node kind.Node, sd *systemd, assigned func() []api.Assig
 	})
 	routes.Handle(api.PathUptimes, history)
 	routes.Handle(api.PathVolumeSizes, volumesizes.OnNode())
+	routes.HandleFunc(api.PathUnwritten, serveUnwritten)
 	routes.Handle(api.PathChaos, crashes{sd, assigned})
 	routes.Handle(api.PathForward, newForwards(c.Identity.Address, assigned))
 	routes.Handle(api.PathExec, execd.Handler())
@@ -48,6 +52,12 @@ func routesOf(c Config, node kind.Node, sd *systemd, assigned func() []api.Assig
 		}
 	}
 	return guard(routes)
+}
+
+// serveUnwritten answers with those of the query's volumes that have nothing that a service has written.
+func serveUnwritten(w http.ResponseWriter, r *http.Request) {
+	isUnwritten := func(name string) bool { return kinds.IsVolumeName(name) && bindmounts.Unwritten(r.Context(), name) }
+	httpbody.WriteJSON(w, http.StatusOK, lists.Filter(r.URL.Query()["name"], isUnwritten))
 }
 
 // guard admits the controllers. The stack's monitoring may only read metrics.

@@ -31,7 +31,7 @@ func (c *controller) routes(caExpires time.Time) []kind.Route {
 	images := imagerelay.Relay{Controller: c.forKeepers(), Open: c.config.Images, RoleOf: server.RoleOf}
 	all := slices.Concat(
 		c.nodes.Routes(), c.users.Routes(), c.agents.Routes(), images.Routes(),
-		deploy.API{Backend: b, Images: images, HasFleet: c.config.Fleet != nil}.Routes(),
+		deploy.API{Backend: b, Images: images, Agents: c.agents, HasFleet: c.config.Fleet != nil}.Routes(),
 		status.API{Backend: b, CAExpires: caExpires, NodeMetrics: c.agents.SendMetrics, SnapshotEvery: snapshots.Every}.Routes(),
 		scaling.API{Backend: b, Workers: c.config.Workers, TakeTurn: c.takeScalingTurn}.Routes(),
 		events.API{Backend: b}.Routes(), history.API{Backend: b}.Routes(), runs.API{Backend: b}.Routes(),

@@ -47,6 +47,7 @@ type Observer interface {
 type Deployer interface {
 	Deploy(ctx context.Context, req api.DeployRequest) (api.DeployResponse, error)
 	DeployServices(ctx context.Context, req api.ServicesRequest) (api.DeployResponse, error)
+	Unwritten(ctx context.Context, volumes []string) ([]string, error)
 	UnknownField(ctx context.Context, d api.Deployment) string
 	Hash(ctx context.Context, text string) (string, error)
 	Events(ctx context.Context, after int64, f func(api.Event) error) error

@@ -75,7 +75,7 @@ secrets: {password: {file: password}}
 
 		rename("notes: {}")
 		says(t, careful.run(t, "deploy"), 1, "`notes: {name: data}`")
-		says(t, careful.run(t, "up", "--yes"), 1, "--allow-data-loss")
+		says(t, careful.run(t, "up", "--yes"), 1, "--allow-data-loss=data ")
 		rename("notes: {name: data}")
 		says(t, careful.run(t, "deploy"), 0, "No changes")
 		waitForPage(t, web+"/store/note", "kept")
@@ -98,6 +98,30 @@ secrets: {password: {file: password}}
 		waitForPage(t, store+"/note", "kept")
 		s.must(t, "rollback", "--yes")
 		waitForPage(t, web, "web-1 red\n")
+	})
+	t.Run("only written volumes stop a change", func(t *testing.T) {
+		careful := *s
+		careful.env = append(slices.Clone(s.env), "DEVCTL_ALLOW_DATA_LOSS=false")
+		mount := func(volumes string) {
+			s.write(t, "stacks/team.yaml", strings.Replace(fmt.Sprintf(file, "red"), "'data:/data'", volumes, 1))
+		}
+		s.write(t, "stacks/site/index.html", "hello")
+		mount("'data:/data', './site:/site', '/empty'")
+		careful.must(t, "deploy")
+		mount("'data:/data', './site:/site:ro'")
+		says(t, careful.run(t, "deploy"), 0, "no service has written to it")
+
+		mount("'/data'")
+		careful.must(t, "deploy", "--allow-data-loss=data")
+		careful.must(t, "rollback", "--yes")
+		careful.must(t, "deploy", "--allow-data-loss=data")
+		s.must(t, "exec", "store", "--", "/app", "note", "new")
+		says(t, careful.run(t, "rollback", "--yes"), 1, "--allow-data-loss=store.data ")
+		waitForPage(t, store+"/note", "new")
+		careful.must(t, "rollback", "--yes", "--allow-data-loss=store.data")
+		waitForPage(t, store+"/note", "kept")
+		version(t, "red")
+		careful.must(t, "deploy")
 	})
 	t.Run("a failure ends with its cause", func(t *testing.T) {
 		s.write(t, "stacks/team.yaml", "services: {broken: {build: web, entrypoint: [missing], deploy: {update_config: {monitor: 5s}}}}")

@@ -28,9 +28,8 @@ func AddServiceFlags(sess *session.Session, cmd *cobra.Command, opts *deploy.Opt
 
 // AddAllowFlags adds the flags that let a deployment pass its guards.
 func AddAllowFlags(cmd *cobra.Command, opts *deploy.Options) {
-	cmd.Flags().BoolVar(&opts.AllowDataLoss, "allow-data-loss", false, "let services leave their volumes or databases")
+	AddAllowDataLoss(cmd, &opts.AllowDataLoss)
 	cmd.Flags().BoolVar(&opts.AllowOlder, "allow-older", false, "allow undoing a newer commit or secret")
-	session.BindToEnvironment(cmd.Flags().Lookup("allow-data-loss"))
 	session.BindToEnvironment(cmd.Flags().Lookup("allow-older"))
 }
 

@@ -5,13 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
+	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/planview"
 	"devctl/internal/cli/progress"
 	"devctl/internal/cli/session"
-	"devctl/internal/ops"
 	"devctl/internal/ops/deploy"
 	"devctl/stacks"
 )
@@ -21,8 +20,8 @@ import (
 type review struct {
 	sess    *session.Session
 	spec    *stacks.Spec
-	allowed bool           // every loss is, by a flag or a saved plan
-	shown   *planview.Plan // the user has confirmed it; nil without one
+	allowed deploy.AllowedLoss // by a flag or a saved plan
+	shown   *planview.Plan     // the user has confirmed it; nil without one
 }
 
 // run prints the changes, and returns an error unless their losses are allowed or confirmed.
@@ -34,19 +33,28 @@ func (r *review) run(ctx context.Context, show *progress.Display, changes deploy
 		}
 	}
 
-	risks := r.unseen(plan)
-	stopping := lists.Filter(risks, planview.Risk.LeavesData)
-	mustAsk := len(stopping) > 0 && !r.allowed && !changes.Owner.Temporary()
-	if mustAsk && !r.canAsk() {
-		return r.refusal(stopping)
+	found := r.lossesOf(plan, changes)
+	refusal := r.refusal(found)
+	mustAsk := refusal != nil && !changes.Owner.Temporary()
+	if mustAsk && !canAsk(r.sess) {
+		return refusal
 	}
 
-	for _, risk := range risks {
-		show.Print(progress.Warn, risk.String())
+	for _, risk := range r.unseen(plan) {
+		if !risk.IsOf(changes.Unwritten) {
+			show.Print(progress.Warn, risk.String())
+		}
+	}
+	for _, volume := range changes.Unwritten {
+		show.Print(progress.Info, fmt.Sprintf("The volume %s has no data to keep, because no service has written to it.", volume))
+	}
+	for _, text := range found.unmatched() {
+		show.Print(progress.Warn, text)
 	}
 	if !mustAsk {
 		return nil
 	}
+
 	resume := show.Pause()
 	defer resume()
 	return r.sess.Prompt().Confirm(ctx, "Deploy without this data?")
@@ -61,9 +69,8 @@ func (r *review) beforeMachines(compare func(context.Context) deploy.Redeploymen
 		if changes.Incompatible == nil && changes.Older != nil {
 			changes.Incompatible = fmt.Errorf("nothing was changed: %w", changes.Older)
 		}
-		if unseen && !r.allowed {
-			stopping := lists.Filter(r.planOf(changes).Risks, planview.Risk.LeavesData)
-			changes.Incompatible = cmp.Or(changes.Incompatible, r.refusal(stopping))
+		if unseen {
+			changes.Incompatible = cmp.Or(changes.Incompatible, r.refusal(r.lossesOf(r.planOf(changes), changes)))
 		}
 		return changes
 	}
@@ -82,19 +89,24 @@ func (r *review) unseen(plan planview.Plan) []planview.Risk {
 	})
 }
 
-func (r *review) canAsk() bool {
-	return r.sess.Streams.InTerminal && r.sess.Streams.ErrTerminal && !r.sess.Global.Yes
+// lossesOf returns the data that services would leave in a plan.
+func (r *review) lossesOf(plan planview.Plan, changes deploy.Redeployment) losses {
+	found := losses{allowed: r.allowed.For(changes.ServicesBefore)}
+	unseen := r.unseen(plan)
+	for _, risk := range plan.Risks {
+		switch {
+		case risk.Left() == "":
+		case risk.IsOf(changes.Unwritten) || !slices.Contains(unseen, risk):
+			found.settled = append(found.settled, risk.Left())
+		default:
+			found.left = append(found.left, api.LeftData{Name: risk.Left(), Text: risk.String()})
+		}
+	}
+	return found
 }
 
-// refusal returns the error for risks that the user cannot be asked about, or nil if there are none.
-func (r *review) refusal(risks []planview.Risk) error {
-	if len(risks) == 0 {
-		return nil
-	}
-	err := fmt.Errorf("services would lack their data on stack %q, so nothing was deployed:\n  %s",
-		r.spec.Stack, strings.Join(lists.Map(risks, planview.Risk.String), "\n  "))
-	return ops.WithNext(err, "correct the Compose file; if you want this change, "+
-		"add --allow-data-loss to deploy or up (in CI, set DEVCTL_ALLOW_DATA_LOSS=true)")
+func (r *review) refusal(found losses) error {
+	return found.refusal(r.spec.Stack, "correct the Compose file")
 }
 
 // WarnOfOlder says that a deployment would refuse the files of a preview.

@@ -129,8 +129,10 @@ func BringUp(ctx context.Context, sess *session.Session, spec *stacks.Spec, save
 		return running, err
 	}
 
-	planned := savedPlan != nil && (savedPlan.Compared != nil || savedPlan.DeploymentKnown) // its preview has shown the risks
-	reviewer := &review{sess: sess, spec: spec, allowed: opts.Services.AllowDataLoss || planned}
+	reviewer := &review{sess: sess, spec: spec, allowed: opts.Services.AllowDataLoss}
+	if savedPlan != nil && (savedPlan.Compared != nil || savedPlan.DeploymentKnown) { // its preview has shown the risks
+		reviewer.allowed.All = true
+	}
 	approval := newApproval(sess, spec, savedPlan, reviewer, opts)
 	env, err := sess.Open(ctx, spec.Stack, spec, approval.Allows())
 	if err != nil {

@@ -2,8 +2,10 @@ package clitest
 
 import (
 	"context"
+	"slices"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 )
 
 // fakeUsage answers requests for the nodes' counters.
@@ -11,6 +13,8 @@ type fakeUsage struct {
 	OnUsage   func() (map[string]api.NodeUsage, error)
 	UptimesOf map[string]api.Uptimes     // by node
 	SizesOf   map[string]api.VolumeSizes // by node
+	// UnwrittenVolumes have nothing that a service has written.
+	UnwrittenVolumes []string
 }
 
 func (f *fakeUsage) Usage(context.Context) (map[string]api.NodeUsage, error) {
@@ -26,6 +30,10 @@ func (f *fakeUsage) Uptimes(context.Context, string) (map[string]api.Uptimes, er
 
 func (f *fakeUsage) VolumeSizes(context.Context) (map[string]api.VolumeSizes, error) {
 	return f.SizesOf, nil
+}
+
+func (f *fakeUsage) Unwritten(_ context.Context, volumes []string) ([]string, error) {
+	return lists.Filter(volumes, func(name string) bool { return slices.Contains(f.UnwrittenVolumes, name) }), nil
 }
 
 func (c *fakeCluster) ListRedis(ctx context.Context) ([]api.RedisServerStatus, error) {

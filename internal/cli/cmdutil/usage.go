@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -90,7 +91,9 @@ func FlagError(cmd *cobra.Command, err error) error {
 func valid(e *pflag.InvalidValueError) error {
 	switch e.GetFlag().Value.Type() {
 	case "bool":
-		return errors.New("use true or false")
+		if errors.Is(e, strconv.ErrSyntax) { // a switch may take other values too
+			return errors.New("use true or false")
+		}
 	case "int":
 		return errors.New("use a whole number")
 	case "duration":

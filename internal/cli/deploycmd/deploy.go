@@ -41,7 +41,8 @@ func NewDeployCommand(sess *session.Session) *cobra.Command {
 change machines. "devctl up" does the same after it has updated the machines.
 
 It prints what changes. If a service would lack its data, such as after you rename a volume, it asks first. Without a
-terminal or with --yes, it stops unless you add --allow-data-loss.
+terminal or with --yes, it stops unless you add --allow-data-loss=NAME,NAME. Without names, the flag allows every such
+change. A volume that no service has written to needs no flag.
 
 It stops if the stack runs a newer commit or a newer secret than this checkout has, unless you add --allow-older.
 
@@ -70,6 +71,7 @@ repository, it needs --take-over.`,
   devctl deploy web
   devctl deploy --preview
   devctl deploy --pull
+  devctl deploy --allow-data-loss=uploads,cache
   devctl deploy -s prod --images-from staging
   devctl deploy --as pr12 --for 72h
   devctl deploy --timeout 10m
@@ -83,6 +85,9 @@ repository, it needs --take-over.`,
 				return runDeployAs(cmd, args, sess, opts)
 			}
 
+			if next := opts.Services.AllowDataLoss.Next; next != "" {
+				sess.Warnf("%s counts as a service to deploy. To name what may go, write --allow-data-loss=%[1]s.", next)
+			}
 			opts.Services.Only = sess.ServiceNamesOf(args)
 			if len(args) > 0 {
 				if _, spec, err := sess.Files(); err == nil && len(spec.Services) == 0 {

@@ -105,7 +105,7 @@ func TestCIConfirmsALoss(t *testing.T) {
 
 	w.Write("stacks/team.yaml", oldVolume)
 	w.Environ["DEVCTL_ALLOW_DATA_LOSS"] = "false"
-	w.Run("deploy").Want(t, 1, "DEVCTL_ALLOW_DATA_LOSS=true")
+	w.Run("deploy").Want(t, 1, "DEVCTL_ALLOW_DATA_LOSS=mariadb)")
 	w.Environ["DEVCTL_ALLOW_DATA_LOSS"] = "true"
 	w.Run("deploy").Want(t, 0)
 }

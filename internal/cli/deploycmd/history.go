@@ -122,9 +122,13 @@ Tasks that run once, such as migrations, do not run again. With --run-tasks, the
 Secrets keep their present values, and the data in volumes does not return. Your Compose files stay as they are, so
 the next "deploy" applies them again.
 
+If a service would lack a volume or a database that it has now, it asks again. With --yes, it stops unless you add
+--allow-data-loss=NAME,NAME. A volume that no service has written to needs no flag.
+
 It refuses to give a database an older image, and names the backup and the commands that lead back.`,
 		Example: `  devctl rollback
-  devctl rollback 7 --yes`,
+  devctl rollback 7 --yes
+  devctl rollback --yes --allow-data-loss=uploads`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.AtMostOne("RELEASE"),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -132,7 +136,8 @@ It refuses to give a database an older image, and names the backup and the comma
 			number := 0
 			if len(args) > 0 {
 				if number, err = strconv.Atoi(args[0]); err != nil || number < 1 {
-					return cmdutil.Usagef(cmd, "%q is not the number of a release: %s lists them", args[0], sess.Command("history"))
+					err := cmdutil.Usagef(cmd, "%q is not the number of a release: %s lists them", args[0], sess.Command("history"))
+					return apply.ExplainSpace(err, opts.Services.AllowDataLoss)
 				}
 			}
 			if err := session.MayAsk(cmd, sess); err != nil {
@@ -144,6 +149,7 @@ It refuses to give a database an older image, and names the backup and the comma
 	cmd.Flags().BoolVar(&runTasks, "run-tasks", false, "also run the old versions of tasks that run once")
 	cmdutil.AddTimeout(cmd, &opts.Timeout, apply.DeployTimeout, "time limit for the deployment")
 	apply.AddVerbose(cmd, &opts.Verbose)
+	apply.AddAllowDataLoss(cmd, &opts.Services.AllowDataLoss)
 	return cmd
 }
 
@@ -176,21 +182,41 @@ func runRollback(ctx context.Context, sess *session.Session, number int, runTask
 			sess.Say("Service %s stays stopped until you run %s.", name, sess.Command("service start "+name))
 		}
 	}
-	sess.Say("Data stays as it is, so check that the older images can use it. Secrets keep their present values.")
+	sess.Say("Data is not rolled back, so check that the older images can use it. Secrets keep their present values.")
 	if err := sess.Prompt().Confirm(ctx, fmt.Sprintf("Return %s to release %d?", sess.Subject(), release.Number)); err != nil {
 		return err
 	}
 
 	req := api.RollbackRequest{Number: release.Number, Base: history.Deployed, RunTasks: runTasks}
-	var last api.Status
-	err = withoutFiles(ctx, sess, opts, func(work rollout.Rollout) (err error) {
-		last, err = work.RollBack(ctx, req)
-		return err
-	})
-
+	last, err := rollBack(ctx, sess, req, opts)
 	if err == nil {
 		last.Services = lists.Filter(last.Services, func(s api.ServiceStatus) bool { return !s.Stopped }) // it has named these
 		apply.WarnOfBroken(sess, last)
 	}
 	return err
+}
+
+// rollBack sends a rollback, and returns the last status. If the controllers refuse it because services would lack their
+// data, the user may allow that.
+func rollBack(ctx context.Context, sess *session.Session, req api.RollbackRequest,
+	opts apply.DeployOptions) (last api.Status, err error) {
+	send := func(work rollout.Rollout) (err error) {
+		last, err = work.RollBack(ctx, req)
+		return err
+	}
+	err = withoutFiles(ctx, sess, opts, send)
+	if err == nil {
+		apply.WarnOfUnmatched(sess, opts.Services.AllowDataLoss)
+	}
+	refusal := api.ErrorWith(err, api.ErrorLeavesData)
+	if refusal == nil || refusal.Left == nil {
+		return last, err
+	}
+
+	req.AllowDataLoss, err = apply.ReviewRollback(ctx, sess, *refusal.Left, opts.Services.AllowDataLoss)
+	if err != nil {
+		return last, err
+	}
+	err = withoutFiles(ctx, sess, opts, send)
+	return last, err
 }

@@ -6,7 +6,22 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/kinds/services/containers"
 )
+
+// keep says how a Compose file keeps the data, or returns "".
+func (d *Deployment) keep(left containers.Left) string {
+	old := left.Service
+	switch {
+	case left.Data.Kind == containers.Volume:
+		return keepVolume(old, left.Volume, d.ServicesBefore, d.ServicesAfter)
+	case find(d.ServicesAfter, old.Name) == nil:
+		return ""
+	case left.Data.Kind == containers.Database:
+		return keepLink("postgres", old.Postgres)
+	}
+	return keepLink("redis", old.Server)
+}
 
 // keepVolume says how a Compose file keeps a volume that seems to be renamed: no service uses it any more, and a new
 // one takes its path. It returns "" for any other volume.

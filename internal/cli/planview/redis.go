@@ -75,19 +75,14 @@ func (d *Deployment) knowsServices() bool {
 	return d.compared() && d.Unreadable == nil && len(d.Before) > 0
 }
 
-// ofServer compares the Redis servers of a service.
+// copiesOf returns the assignments of a Redis server.
+func copiesOf(server string, all []api.Assignment) []api.Assignment {
+	return lists.Filter(all, func(a api.Assignment) bool { return a.Service == api.RedisServer{Name: server}.Service() })
+}
+
+// ofServer compares the settings of a service's Redis server.
 func (r *risks) ofServer(old, s api.Service, before []api.Assignment) {
-	copies := lists.Filter(before, func(a api.Assignment) bool { return a.Service == api.RedisServer{Name: s.Server}.Service() })
-	keep := keepLink("redis", old.Server)
-	switch {
-	case old.Server == "" || old.Server == s.Server:
-	case s.Server == "":
-		r.addLeft(keep, "%s no longer gets Redis server %s, which keeps its data.", s.Name, old.Server)
-	case len(copies) > 0:
-		r.addLeft(keep, "%s gets another Redis server, %s. Its data stays in %s.", s.Name, s.Server, old.Server)
-	default:
-		r.addLeft(keep, "%s gets the new, empty Redis server %s. Its data stays in %s.", s.Name, s.Server, old.Server)
-	}
+	copies := copiesOf(s.Server, before)
 	policy := s.ServerSettings.Eviction
 	evicts := policy != "" && policy != api.NoEviction
 	if evicts && len(copies) > 0 && policy != old.ServerSettings.Eviction {
@@ -95,13 +90,6 @@ func (r *risks) ofServer(old, s api.Service, before []api.Assignment) {
 	}
 	if s.ServerEngine == api.EngineValkey && len(copies) > 0 && !slices.ContainsFunc(copies, valkey.Runs) {
 		r.add(NoticeProtection, "Redis server %s of %s %s", s.Server, s.Name, toValkey)
-	}
-}
-
-// ofRemovedClient finds a Redis server that loses its last service.
-func (r *risks) ofRemovedClient(old api.Service, after []api.Service) {
-	if old.Server != "" && !slices.ContainsFunc(after, func(s api.Service) bool { return s.Server == old.Server }) {
-		r.addLeft("", "Without %s, no service uses Redis server %s, which keeps its data.", old.Name, old.Server)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/kinds/services/containers"
 	"devctl/stacks"
 )
 
@@ -20,26 +21,25 @@ type Risk struct {
 	// Keep says how the service keeps its data, if that is known.
 	Keep string `json:"keep,omitempty"`
 
-	group      string
-	leavesData bool
+	group string
+	left  string // see Left
+	data  containers.Data
 }
 
 // String returns the risk, and how to avoid it.
 func (r Risk) String() string { return strings.TrimSpace(r.Text + " " + r.Keep) }
 
-// LeavesData reports whether a service leaves its volume or its database behind. Other losses have their own guards.
-func (r Risk) LeavesData() bool { return r.leavesData }
+// Left returns the name with which users allow a service to leave its volume or its database behind. It is empty for
+// other risks, which have their own guards.
+func (r Risk) Left() string { return r.left }
+
+// IsOf reports whether a service leaves one of these volumes behind.
+func (r Risk) IsOf(volumes []string) bool { return r.data.IsAmong(volumes) }
 
 type risks []Risk
 
 func (r *risks) add(notice Notice, format string, args ...any) {
 	*r = append(*r, Risk{Notice: notice, Text: fmt.Sprintf(format, args...), group: groupDeployment})
-}
-
-// addLeft adds data that a service leaves behind. keep is as in a Risk.
-func (r *risks) addLeft(keep, format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	*r = append(*r, Risk{Notice: NoticeDataLoss, Text: text, Keep: keep, group: groupDeployment, leavesData: true})
 }
 
 // risksOf returns the risks of an update, the worst first.
@@ -49,17 +49,11 @@ func risksOf(in Input) []Risk {
 		for _, app := range d.RemovedApps {
 			r.add(NoticeDataLoss, "The app %s stops, because %s no longer lists it. Its data and its releases stay.", app, stacks.AppsKey)
 		}
+		r.ofLeftData(d)
 		for _, old := range d.ServicesBefore {
 			r.ofLogin(old, d.ServicesAfter)
-			if (api.Apps{Names: d.RemovedApps}).Of(old.Name) != "" { // the app's line covers its data
-				continue
-			}
-
-			r.ofVolumes(old, d.ServicesBefore, d.ServicesAfter)
-			if s := find(d.ServicesAfter, old.Name); s == nil {
-				r.ofRemoved(old, d.ServicesAfter)
-			} else {
-				r.ofDatabase(old, *s, d.Databases)
+			if s := find(d.ServicesAfter, old.Name); s != nil {
+				r.ofReplicas(old, *s)
 				r.ofServer(old, *s, d.Before)
 				r.ofConnections(old, *s)
 			}
@@ -123,51 +117,30 @@ func admitted(auth api.Auth) []string {
 	return all
 }
 
-// databaseOf returns that of a service as SERVER/DATABASE.
-func databaseOf(s api.Service) string {
-	server, database := api.SplitPostgres(s.Postgres)
-	return server + "/" + database
-}
-
-// ofDatabase compares the databases of a service. existing are those of the stack, as SERVER/DATABASE.
-func (r *risks) ofDatabase(old, s api.Service, existing []string) {
-	keep := keepLink("postgres", old.Postgres)
-	switch {
-	case old.Postgres == "" || databaseOf(old) == databaseOf(s):
-	case s.Postgres == "":
-		r.addLeft(keep, "%s no longer gets the database %s, which keeps its data.", s.Name, old.Postgres)
-	case slices.Contains(existing, databaseOf(s)):
-		r.addLeft(keep, "%s gets another database, %s. Its data stays in %s.", s.Name, s.Postgres, old.Postgres)
-	default:
-		r.addLeft(keep, "%s gets the new, empty database %s. Its data stays in %s.", s.Name, s.Postgres, old.Postgres)
+// ofLeftData finds the volumes and the databases that services leave behind.
+func (r *risks) ofLeftData(d *Deployment) {
+	removed := api.Apps{Names: d.RemovedApps} // the line of such an app covers its data
+	before := lists.Filter(d.ServicesBefore, func(s api.Service) bool { return removed.Of(s.Name) == "" })
+	for _, left := range containers.LeftBehind(before, d.ServicesAfter, d.has) {
+		*r = append(*r, Risk{
+			Notice: NoticeDataLoss, Text: left.Text, Keep: d.keep(left),
+			group: groupDeployment, left: left.Name, data: left.Data,
+		})
 	}
 }
 
-// ofRemoved finds the databases that lose their last service. It may have been renamed together with them.
-func (r *risks) ofRemoved(old api.Service, after []api.Service) {
-	if old.Postgres != "" && !slices.ContainsFunc(after, func(s api.Service) bool { return databaseOf(s) == databaseOf(old) }) {
-		r.addLeft("", "Without %s, no service uses the database %s, which keeps its data.", old.Name, old.Postgres)
+// has reports whether the stack has a database or a server before the deployment.
+func (d *Deployment) has(data containers.Data) bool {
+	if data.Kind != containers.Database {
+		return len(copiesOf(data.Name, d.Before)) > 0
 	}
-	r.ofRemovedClient(old, after)
+	server, database := api.SplitPostgres(data.Name)
+	return slices.Contains(d.Databases, server+"/"+database)
 }
 
-func (r *risks) ofVolumes(old api.Service, before, after []api.Service) {
-	s := cmp.Or(find(after, old.Name), &api.Service{})
-	for _, v := range old.Stored() {
-		same := func(other api.Volume) bool { return other.Name == v.Name }
-		at := slices.IndexFunc(s.Stored(), func(other api.Volume) bool { return other.Target == v.Target })
-		keep := keepVolume(old, v, before, after)
-
-		switch {
-		case at >= 0 && !same(s.Stored()[at]):
-			r.addLeft(keep, "%s gets another volume at %s, %s. Its data stays in %s.", s.Name, v.Target, s.Stored()[at].Name, v.Name)
-		case at < 0 && s.Name != "":
-			r.addLeft(keep, "%s no longer has its data at %s. It stays in the volume %s.", s.Name, v.Target, v.Name)
-		case !usesVolume(after, v.Name):
-			r.addLeft(keep, "Without %s, no service uses the volume %s, which keeps its data.", old.Name, v.Name)
-		case at >= 0 && v.PerInstance && s.Instances < old.Instances:
-			r.addLeft("", "%s no longer uses the data that its removed instances have in %s.", s.Name, v.Name)
-		case slices.ContainsFunc(old.Folders, same) && slices.ContainsFunc(s.Volumes, same):
+func (r *risks) ofReplicas(old, s api.Service) {
+	for _, v := range old.Folders {
+		if slices.ContainsFunc(s.Volumes, func(other api.Volume) bool { return other.Name == v.Name }) {
 			r.add(NoticeProtection, "The volume %s of %s is no longer replicated.", v.Name, s.Name)
 		}
 	}

@@ -185,7 +185,7 @@ func TestRisksSayHowToKeepTheData(t *testing.T) {
 	} {
 		changes := planview.Deployment{ServicesBefore: tc.before, ServicesAfter: tc.after}
 		risks := planview.Outline(planview.Input{Provider: "local", Deployment: &changes}).Risks
-		if len(risks) != 1 || !risks[0].LeavesData() || !strings.Contains(risks[0].Keep, tc.keep) || tc.keep == "" && risks[0].Keep != "" {
+		if len(risks) != 1 || risks[0].Left() == "" || !strings.Contains(risks[0].Keep, tc.keep) || tc.keep == "" && risks[0].Keep != "" {
 			t.Errorf("%s: the risks are %q", name, risks)
 		}
 	}

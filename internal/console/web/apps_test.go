@@ -127,6 +127,20 @@ func asksAgain(t *testing.T, b *browser.Browser) {
 
 	v.locked(func() { clear(v.refusals) })
 	v.confirm(`POST /v1/rollback {"number":1,"base":"second"}`)
+
+	v.Activate("[aria-label='Roll back to release 1']")
+	v.locked(func() {
+		left := []api.LeftData{{Name: "uploads", Text: "shop no longer has its data at /uploads."}}
+		v.refusals[api.PathRollback] = &api.Error{Status: http.StatusConflict, Message: "no", Code: api.ErrorLeavesData, Left: &left}
+	})
+	v.Activate("dialog [type=submit]")
+	v.Shows("Services would lack their data", "no longer has its data at /uploads")
+	v.Picture("leaves-data")
+
+	v.locked(func() { clear(v.refusals) })
+	v.Until(browser.Exists("dialog [name=uploads]:invalid"))
+	v.Until(browser.Exists("dialog [name=uploads]") + ".checked = true")
+	v.confirm(`POST /v1/rollback {"number":1,"base":"second","allowDataLoss":"uploads"}`)
 }
 
 // inTopBar waits until the top bar shows a state.

@@ -23,6 +23,7 @@ import (
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/imagerelay"
 	"devctl/internal/controller/passwords"
+	"devctl/internal/controller/relay"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/status"
@@ -36,6 +37,7 @@ import (
 type API struct {
 	server.Backend
 	Images   imagerelay.Relay
+	Agents   relay.Agents
 	HasFleet bool // the controllers need a token to change machines
 }
 

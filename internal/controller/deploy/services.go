@@ -13,6 +13,7 @@ import (
 	"devctl/api/facts"
 	"devctl/internal/api/secrettext"
 	"devctl/internal/api/servicekey"
+	"devctl/internal/base/lists"
 	"devctl/internal/base/secretfile"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/server"
@@ -144,6 +145,9 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 	if problems := rollbackRefusals(*s.Deployment, own, server.RoleOf(r)); len(problems) > 0 {
 		return &api.Error{Status: http.StatusConflict, Message: fmt.Sprintf("cannot return to release %d: %s", req.Number, strings.Join(problems, "\n  "))}
 	}
+	if err := h.checkKeepsData(r.Context(), s, own, req); err != nil {
+		return err
+	}
 
 	meant := intentOf(r, s, d)
 	meant.source.RollbackTo = req.Number
@@ -152,6 +156,33 @@ func (h API) postRollback(w http.ResponseWriter, r *http.Request, req api.Rollba
 		maps.Copy(meant.skipped, state.TasksOf(own)) // they have all finished, or it would not be a release
 	}
 	return h.deployWith(w, r, s, api.DeployRequest{Deployment: d, Base: req.Base}, meant)
+}
+
+// checkKeepsData refuses a rollback after which the released services lack data that the request does not name. The
+// refusal lists all such data, so that a client can ask its user.
+func (h API) checkKeepsData(ctx context.Context, s state.State, released []api.Service, req api.RollbackRequest) error {
+	all := kinds.LeftBehind(s.Own(s.Deployment.Services), released, s.Facts())
+	allowed := strings.Split(req.AllowDataLoss, ",")
+	isAllowed := func(left kinds.Left) bool { return slices.Contains(allowed, left.Name) }
+	if len(slices.DeleteFunc(slices.Clone(all), isAllowed)) == 0 {
+		return nil
+	}
+
+	unwritten := h.Agents.Unwritten(ctx, s, kinds.LeftVolumes(all))
+	all = lists.Filter(all, func(left kinds.Left) bool { return !left.Data.IsAmong(unwritten) })
+	stopping := slices.DeleteFunc(slices.Clone(all), isAllowed)
+	if len(stopping) == 0 {
+		return nil
+	}
+
+	texts := lists.Map(stopping, func(left kinds.Left) string { return left.Text })
+	return &api.Error{
+		Status:  http.StatusConflict,
+		Code:    api.ErrorLeavesData,
+		Message: fmt.Sprintf("services would lack their data in release %d, so nothing was changed:\n  %s", req.Number, strings.Join(texts, "\n  ")),
+		Hint:    "If you want this, add --allow-data-loss to `devctl rollback`. That needs devctl 0.10 or later.",
+		Left:    new(lists.Map(all, func(left kinds.Left) api.LeftData { return left.LeftData })),
+	}
 }
 
 func sameVersions(a, b []api.Service) bool {

@@ -32,6 +32,7 @@ func (h Agents) Routes() []kind.Route {
 		{Method: http.MethodGet, Path: api.PathUsage, Role: api.Viewer, Handle: h.getUsage},
 		{Method: http.MethodGet, Path: api.PathUptimes, Role: api.Viewer, Handle: h.getUptimes},
 		{Method: http.MethodGet, Path: api.PathVolumeSizes, Role: api.Viewer, Handle: h.getVolumeSizes},
+		{Method: http.MethodGet, Path: api.PathUnwritten, Role: api.Operator, Handle: h.getUnwritten},
 		{Method: http.MethodGet, Path: api.PathJournal, Role: api.Viewer, Handle: h.getJournal},
 		{Method: http.MethodGet, Path: api.PathLogs, Role: api.Viewer, Handle: h.getLogs},
 		{Method: http.MethodGet, Path: api.PathForward, Role: api.Operator, Handle: h.getForward},

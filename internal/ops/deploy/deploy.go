@@ -108,6 +108,7 @@ func (d Deploy) Run(ctx context.Context) (last api.Status, changed bool, err err
 func (d Deploy) review(ctx context.Context, want api.Deployment, running api.Assigned) error {
 	changes := outline(owner.Owner{App: d.Spec.App}, planner.NewTarget(want, running), running)
 	changes.Secrets = slices.Collect(maps.Values(d.Outputs.Secrets))
+	changes.findUnwritten(ctx, d.Stack)
 	return d.Review(ctx, changes)
 }
 

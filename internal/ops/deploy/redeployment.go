@@ -57,6 +57,9 @@ type Redeployment struct {
 	Recorded bool
 	// ServicesBefore and ServicesAfter are the services from Compose files.
 	ServicesBefore, ServicesAfter []api.Service
+	// Unwritten are those of the volumes that they leave which have no data. Nodes may write to them at any time, so no
+	// plan relies on this.
+	Unwritten []string
 	// Losses are their volumes that are on disks which the stack then no longer has.
 	Losses []volumebackups.Loss
 	// Runs names the tasks among them that the deployment runs.
@@ -153,6 +156,7 @@ func (own Services) Redeploy(ctx context.Context, spec *stacks.Spec, refs api.Se
 
 	r = compare(want, running)
 	r.Running = &running
+	r.findUnwritten(ctx, stack)
 	r.Incompatible = cmp.Or(own.checkOwner(spec, running), r.Incompatible)
 	r.Older = own.older(spec, running.Checkout)
 

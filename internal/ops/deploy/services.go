@@ -42,7 +42,7 @@ type Options struct {
 	// AllowOlder allows files that undo a newer commit or a newer secret.
 	AllowOlder bool
 	// AllowDataLoss allows services to leave their volumes and databases without a question, see Deploy.Review.
-	AllowDataLoss bool
+	AllowDataLoss AllowedLoss
 	// Removal says which of the apps that the spec no longer lists may be removed.
 	Removal Removal
 }

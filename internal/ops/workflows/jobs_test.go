@@ -190,9 +190,33 @@ func TestOnlyARunByHandPassesTheGuards(t *testing.T) {
 		file := decode[workflow](t, template)
 		for variable, name := range map[string]string{"DEVCTL_ALLOW_DATA_LOSS": "allow-data-loss", "DEVCTL_ALLOW_OLDER": "allow-older"} {
 			input := file.On.ByHand.Inputs[name]
-			if input.Type != "boolean" || input.Default != "" || file.Env[variable] != "${{ inputs."+name+" }}" {
+			wantType := map[string]string{"allow-data-loss": "string", "allow-older": "boolean"}[name]
+			if input.Type != wantType || input.Default != "" || file.Env[variable] != "${{ inputs."+name+" }}" {
 				t.Errorf("%s: %s is %q, from the input %+v", template, variable, file.Env[variable], input)
 			}
+		}
+	}
+}
+
+func TestARollbackByHandNamesWhatMayGo(t *testing.T) {
+	t.Parallel()
+	type workflow struct {
+		On struct {
+			ByHand struct {
+				Inputs map[string]struct{ Type, Default string }
+			} `yaml:"workflow_dispatch"`
+		}
+		Jobs map[string]struct {
+			Steps []struct{ Env map[string]string }
+		}
+	}
+	for _, template := range []string{"rollback.yml", "app-rollback.yml"} {
+		file := decode[workflow](t, template)
+		input := file.On.ByHand.Inputs["allow-data-loss"]
+		steps := file.Jobs["rollback"].Steps
+		value := steps[len(steps)-1].Env["DEVCTL_ALLOW_DATA_LOSS"]
+		if input.Type != "string" || input.Default != "" || value != "${{ inputs.allow-data-loss }}" {
+			t.Errorf("%s: the variable is %q, from the input %+v", template, value, input)
 		}
 	}
 }

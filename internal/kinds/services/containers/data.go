@@ -37,7 +37,10 @@ type Data struct {
 func (d Data) String() string { return strings.TrimSpace(string(d.Kind) + " " + d.Name) }
 
 // DataOf names the volumes and the databases that a service uses, sorted.
-func DataOf(s api.Service) []string {
+func DataOf(s api.Service) []string { return lists.Union(lists.Map(DataIn(s), Data.String)) }
+
+// DataIn returns the volumes and the databases that a service uses.
+func DataIn(s api.Service) []Data {
 	all := lists.Map(s.Stored(), func(v api.Volume) Data { return Data{Kind: Volume, Name: v.Name} })
 	if s.Postgres != "" {
 		all = append(all, Data{Kind: Database, Name: DatabaseName(s.Postgres)})
@@ -45,7 +48,7 @@ func DataOf(s api.Service) []string {
 	if s.Server != "" {
 		all = append(all, Data{Kind: RedisServer, Name: s.Server})
 	}
-	return lists.Union(lists.Map(all, Data.String))
+	return all
 }
 
 // partUsedBy returns the part of the data that a service uses, by its name in `shares`. It returns "" for none.

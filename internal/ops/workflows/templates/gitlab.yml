@@ -1,6 +1,6 @@
 # Previews merge requests and runs each as an environment on [[.Staging.Stack]]. Updates [[.Staging.Stack]] after each merge,
 # and [[.Production.Stack]] when you start that job.
-# If a job stops at a loss of data that you want, run it again with the variable DEVCTL_ALLOW_DATA_LOSS=true.
+# If a job stops at a loss of data that you want, run it again with the DEVCTL_ALLOW_DATA_LOSS that it prints.
 [[template "gitlab-base" .]]
 .[[name]]-admin:
   extends: .[[name]]-docker

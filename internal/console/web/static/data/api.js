@@ -15,9 +15,9 @@ export const may = (role) => roles.indexOf(session.value.role) >= roles.indexOf(
 export const withQuery = (path, query) => `${path}?${new URLSearchParams(query)}`;
 
 class Refusal extends Error {
-  constructor(status, { error, hint }) {
+  constructor(status, { error, hint, left }) {
     super(error);
-    Object.assign(this, { status, hint });
+    Object.assign(this, { status, hint, left });
   }
 }
 

@@ -22,13 +22,18 @@ function Changes({ changes }) {
 // outline stands for the changes of a release if the one before it is no longer kept.
 const outline = (services) => `Services: ${list(Object.keys(services ?? {}))}`;
 
-// question returns the content and the action of a rollback's dialog.
-function question(history, release) {
+// question returns the content and the action of a rollback's dialog. left is the data that services would lack.
+function question(history, release, left) {
   const { app, deployed, stopped = [] } = history;
   async function run() {
     try {
-      await change("POST", app ? withQuery("v1/rollback", { app }) : "v1/rollback", { number: release.number, base: deployed });
+      const request = { number: release.number, base: deployed, allowDataLoss: left?.map(({ name }) => name).join() };
+      await change("POST", app ? withQuery("v1/rollback", { app }) : "v1/rollback", request);
     } catch (error) {
+      if (error.left) {
+        const message = "Services would lack their data, so nothing was changed. To roll back without it, tick each box and confirm again.";
+        throw Object.assign(new Error(message), { question: question(history, release, error.left) });
+      }
       const now = error.status === 409 && (await historyOf(app));
       if (!now || now.deployed === deployed || now.app !== app) throw error;
       const message = "Another deployment came first, so nothing was changed. Check the changes above, and confirm again.";
@@ -43,7 +48,9 @@ function question(history, release) {
     <${Changes} changes=${release.rollbackChanges ?? difference(history, release)} />
     ${release.tasks && html`<p>It does not run ${list(release.tasks)} again.</p>`}
     ${staying.map((name) => html`<p>Service ${name} stays stopped until you start it.</p>`)}
-    <p>Data stays as it is, so check that the older images can use it. Secrets keep their present values.</p>`;
+    <p>Data is not rolled back, so check that the older images can use it. Secrets keep their present values.</p>
+    ${left?.map(({ name, text }) => html`
+      <label><input type="checkbox" name=${name} required /> ${text}</label>`)}`;
   return { run, children };
 }
 

@@ -5,6 +5,8 @@ on:
     inputs:
       release:
         description: Number from devctl history. Leave it empty for the release before the current one.
+      allow-data-loss:
+        [[template "loss-input"]]
 permissions: {}
 jobs:
   rollback:
@@ -12,4 +14,5 @@ jobs:
     [[template "admin" .]]
       - env:
           RELEASE: ${{ inputs.release }}
+          DEVCTL_ALLOW_DATA_LOSS: ${{ inputs.allow-data-loss }}
         run: exec devctl rollback -s [[.Production.Stack]] --yes -- ${RELEASE:+"$RELEASE"}
