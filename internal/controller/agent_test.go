@@ -15,6 +15,7 @@ import (
 	"devctl/api"
 	"devctl/internal/etcd/discovery"
 	"devctl/internal/pki"
+	"devctl/units"
 )
 
 // testAgent acts as the agent of a node. It sends heartbeats and "runs" at once what is assigned. Everything goes
@@ -96,6 +97,9 @@ func (a *testAgent) apply(assigned map[string]api.Assignment) {
 	a.runs = map[string]api.UnitStatus{}
 	for name, as := range assigned {
 		u := api.UnitStatus{Name: name, Active: "active", Sub: "running", Hash: as.Hash}
+		if units.IsHalted(as.Text) {
+			u = api.UnitStatus{Name: name, Active: "inactive", Sub: "dead", Hash: as.Hash}
+		}
 		if message := a.broken[name]; message != "" {
 			u = api.UnitStatus{Name: name, Active: "failed", Sub: "failed", Hash: as.Hash, Message: message}
 		}

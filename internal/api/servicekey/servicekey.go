@@ -8,6 +8,7 @@ package servicekey
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,6 +20,23 @@ import (
 // SecretMarks has the marks of the generated secrets in a backup, separated by spaces. A recovered stack keeps them,
 // because its apps may only be deployed after a rotation.
 const SecretMarks = "generated-marks"
+
+// SecretDataMarks has the DataMarks of a stack as JSON.
+const SecretDataMarks = "generated-marks-of-data"
+
+// DataMarks are the marks of the generated secrets with which services have used volumes and databases: by the data, and
+// then by the secret's service and name. They outlive the services, because the data may need the same secrets again.
+type DataMarks map[string]map[string]string
+
+// ParseDataMarks reads the value of SecretDataMarks, which may be empty. A damaged one must not stop backups or
+// deployments, so it counts as empty too.
+func ParseDataMarks(text string) DataMarks {
+	var marks DataMarks
+	if err := json.Unmarshal([]byte(text), &marks); err != nil || marks == nil {
+		return DataMarks{}
+	}
+	return marks
+}
 
 // GeneratedLength is the length of a generated secret, with 4 bits in each character.
 const GeneratedLength = 40

@@ -351,7 +351,7 @@ func (h API) forgetSecrets(ctx context.Context, deployment string, s state.State
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
 
-	all, err := h.Etcd.Get(ctx, discovery.SecretKey(api.InstancePrefix), clientv3.WithPrefix(), clientv3.WithKeysOnly())
+	all, err := h.Etcd.Get(ctx, discovery.SecretKey(api.InstancePrefix), clientv3.WithPrefix())
 	if err != nil {
 		return fmt.Errorf("list the secrets of services: %w", err)
 	}
@@ -360,13 +360,20 @@ func (h API) forgetSecrets(ctx context.Context, deployment string, s state.State
 		return err
 	}
 
+	values := map[string]string{}
+	for _, kv := range all.Kvs {
+		values[string(kv.Key)] = string(kv.Value)
+	}
+	if err := h.keepMarks(ctx, s, releases, values); err != nil {
+		return fmt.Errorf("keep the marks of the generated secrets: %w", err)
+	}
+
 	assigned := api.Assigned{Assignments: s.Assignments}
 	assigned.Pack()
 	used := secretKeysIn(deployment + state.Encode([]any{assigned, s.Worked, releases, s.Environments()}))
 
 	var deletes []clientv3.Op
-	for _, kv := range all.Kvs {
-		key := string(kv.Key)
+	for key := range values {
 		ofControllers := strings.HasPrefix(key, discovery.SecretKey(api.InstancePrefix+"_"))
 		if !ofControllers && !used[key] {
 			deletes = append(deletes, clientv3.OpDelete(key))

@@ -68,7 +68,7 @@ func (all Sources) secrets(ctx context.Context, c kind.Controller) (map[string]s
 }
 
 // addServiceSecrets adds the values that the services have, and the marks of the generated ones. The marks also cover
-// environments and older releases.
+// environments, older releases, and the data that removed services have left.
 func addServiceSecrets(ctx context.Context, c kind.Controller, d *api.Deployment, secrets map[string]string) error {
 	if d == nil {
 		return nil
@@ -77,8 +77,15 @@ func addServiceSecrets(ctx context.Context, c kind.Controller, d *api.Deployment
 	if err != nil {
 		return fmt.Errorf("read the secrets of the services: %w", err)
 	}
+	ofData, err := c.ExistingSecrets(ctx, servicekey.SecretDataMarks)
+	if err != nil {
+		return fmt.Errorf("read the marks of the generated secrets: %w", err)
+	}
 
 	marks := strings.Fields(secrets[servicekey.SecretMarks])
+	for _, some := range servicekey.ParseDataMarks(ofData[servicekey.SecretDataMarks]) {
+		marks = slices.AppendSeq(marks, maps.Values(some))
+	}
 	for _, value := range stored {
 		if mark, generated := servicekey.Mark(string(value)); generated {
 			marks = append(marks, mark)
@@ -101,13 +108,7 @@ type hiddenValue struct{ service, name, value string }
 // hiddenValues resolves the placeholders of services. The names in stored lack api.InstancePrefix.
 func hiddenValues(services []api.Service, stored map[string][]byte) (all []hiddenValue) {
 	for _, s := range services {
-		texts := map[string]string{}
-		maps.Copy(texts, s.Environment)
-		for _, f := range s.Files {
-			texts[f.Path] = f.Content
-		}
-
-		for name, text := range texts {
+		for name, text := range secretref.Texts(s) {
 			secret, hidden := secretref.Name(text)
 			if value, found := stored[strings.TrimPrefix(secret, api.InstancePrefix)]; hidden && found {
 				all = append(all, hiddenValue{service: s.Name, name: name, value: string(value)})
