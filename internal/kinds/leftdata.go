@@ -24,3 +24,11 @@ func LeftBehind(before, after []api.Service, stack api.StackFacts) []Left {
 
 // LeftVolumes returns the names of the volumes among the data.
 func LeftVolumes(all []Left) []string { return containers.LeftVolumes(all) }
+
+// IsPlainVolume reports whether a service mounts a volume, and that is not replicated.
+func IsPlainVolume(stack api.Target, name string) bool {
+	mounts := func(s api.Service) bool {
+		return slices.ContainsFunc(s.Volumes, func(v api.Volume) bool { return v.Name == name })
+	}
+	return slices.ContainsFunc(stack.Services, mounts) && stack.Folders.Named(name).Name == ""
+}

@@ -22,7 +22,7 @@ func TestCheckAndDeployAgreeOnUnfetchedFiles(t *testing.T) {
 		"excluded":     {"web: " + mount(both), "", 0},
 		"a build":      {"web: {build: ./site}", "service web is built with the empty submodule theme", 1},
 		"outside":      {"web: " + mount("{exclude: [../theme]}"), "with paths inside ./site", 2},
-		"a wrong key":  {"web: " + mount("{ignore: [theme]}"), "must be like {exclude: [docs/theme]}", 2},
+		"a wrong key":  {"web: " + mount("{ignore: [theme]}"), "must be like {exclude: [themes/old]}", 2},
 		"two services": {"a: " + mount(both) + ", b: " + mount("{}"), "excludes other paths from ./site than service a", 2},
 	} {
 		t.Run(name, func(t *testing.T) {

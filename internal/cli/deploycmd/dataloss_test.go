@@ -116,12 +116,12 @@ func TestRollbackAsksBeforeItLeavesData(t *testing.T) {
 		code    int
 		want    string
 	}{
-		"a script":     {flags: "--yes", code: 1, want: needed},
-		"one name":     {flags: "--yes --allow-data-loss=cache", code: 1, want: needed},
-		"both names":   {flags: "--yes --allow-data-loss=cache,uploads", want: "web lacks /uploads."},
-		"no names":     {flags: "--yes --allow-data-loss 1", want: "web lacks /uploads."},
-		"it is denied": {answers: []string{"y", "n"}, code: 130, want: "Roll back without this data?"},
-		"it is wanted": {answers: []string{"y", "y"}, want: "web lacks /uploads."},
+		"a script":   {flags: "--yes", code: 1, want: needed},
+		"one name":   {flags: "--yes --allow-data-loss=cache", code: 1, want: needed},
+		"both names": {flags: "--yes --allow-data-loss=cache,uploads", want: "web lacks /uploads."},
+		"no names":   {flags: "--yes --allow-data-loss 1", want: "web lacks /uploads."},
+		"denied":     {answers: []string{"y", "n"}, code: 130, want: "Roll back without this data?"},
+		"confirmed":  {answers: []string{"y", "y"}, want: "web lacks /uploads."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -20,7 +20,7 @@ func (d *Deployment) keep(left containers.Left) string {
 	case left.Data.Kind == containers.Database:
 		return keepLink("postgres", old.Postgres)
 	}
-	return keepLink("redis", old.Server)
+	return keepServer(old)
 }
 
 // keepVolume says how a Compose file keeps a volume that seems to be renamed: no service uses it any more, and a new

@@ -80,6 +80,9 @@ func copiesOf(server string, all []api.Assignment) []api.Assignment {
 	return lists.Filter(all, func(a api.Assignment) bool { return a.Service == api.RedisServer{Name: server}.Service() })
 }
 
+// keepServer says how a service keeps its Redis server.
+func keepServer(old api.Service) string { return keepLink("redis", old.Server) }
+
 // ofServer compares the settings of a service's Redis server.
 func (r *risks) ofServer(old, s api.Service, before []api.Assignment) {
 	copies := copiesOf(s.Server, before)

@@ -19,7 +19,7 @@ import (
 )
 
 // keepMarks stores the marks of the generated secrets that existing data may depend on, before the secrets are deleted.
-// secrets are their values by key. s is the state before a deployment.
+// The map has their values by key. s is the state before a deployment.
 func (h API) keepMarks(ctx context.Context, s state.State, releases []history.Release, secrets map[string]string) error {
 	key := discovery.SecretKey(servicekey.SecretDataMarks)
 	stored, unchanged, err := h.readKeys(ctx, []string{key})

@@ -10,6 +10,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
+	"devctl/internal/kinds"
 	"devctl/internal/kinds/scheduler"
 )
 
@@ -28,37 +29,29 @@ func (h Agents) Unwritten(ctx context.Context, s state.State, volumes []string) 
 		return nil
 	}
 	stack := s.Target()
-	volumes = lists.Filter(volumes, func(name string) bool { return isPlain(stack, name) })
+	volumes = lists.Filter(volumes, func(name string) bool { return kinds.IsPlainVolume(stack, name) })
 
 	var asked []string
 	for _, name := range volumes {
-		asked = append(asked, foldersOf(stack, name)...)
+		asked = append(asked, storedAs(stack, name)...)
 	}
-	nodeOf := func(folder string) string {
-		node, _ := api.SplitLocation(stack.Volumes[folder])
+	nodeOf := func(stored string) string {
+		node, _ := api.SplitLocation(stack.Volumes[stored])
 		return node
 	}
 	names := lists.Map(asked, nodeOf)
 	nodes := lists.Filter(s.Nodes, func(n api.NodeRecord) bool { return slices.Contains(names, n.Name) })
 	answers := h.readAll[[]string](ctx, nodes, api.UnwrittenURI(asked))
 
-	mayHaveData := func(folder string) bool {
-		return scheduler.IsLost(stack, folder) || !slices.Contains(answers[nodeOf(folder)], folder)
+	mayHaveData := func(stored string) bool {
+		return scheduler.IsLost(stack, stored) || !slices.Contains(answers[nodeOf(stored)], stored)
 	}
-	return lists.Filter(volumes, func(name string) bool { return !slices.ContainsFunc(foldersOf(stack, name), mayHaveData) })
+	return lists.Filter(volumes, func(name string) bool { return !slices.ContainsFunc(storedAs(stack, name), mayHaveData) })
 }
 
-// isPlain reports whether a service mounts a volume that is not replicated.
-func isPlain(stack api.Target, name string) bool {
-	mounts := func(s api.Service) bool {
-		return slices.ContainsFunc(s.Volumes, func(v api.Volume) bool { return v.Name == name })
-	}
-	return slices.ContainsFunc(stack.Services, mounts) && stack.Folders.Named(name).Name == ""
-}
-
-// foldersOf returns the names under which nodes have a volume: its own, and those of further instances. There are none
+// storedAs returns the names under which nodes have a volume: its own, and those of further instances. There are none
 // until its service gets a node.
-func foldersOf(stack api.Target, volume string) []string {
+func storedAs(stack api.Target, volume string) []string {
 	ofInstances := strings.TrimSuffix(api.InstanceVolume(volume, 2), "2")
 	return lists.Filter(lists.Keys(stack.Volumes, nil), func(name string) bool {
 		return name == volume || strings.HasPrefix(name, ofInstances)

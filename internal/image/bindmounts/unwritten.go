@@ -19,8 +19,8 @@ func Unwritten(ctx context.Context, volume string) bool {
 
 var errWritten = errors.New("a service has written to the volume")
 
-// findWritten returns errWritten for the first file or link that a service has created or changed. Folders are no data,
-// and podman creates them for other mounts.
+// findWritten returns errWritten for the first file or link that a service has created or changed. Folders do not count,
+// because podman creates them for other mounts.
 func findWritten(ctx context.Context, top string, isFile bool) error {
 	volume, err := os.OpenRoot(top)
 	if err != nil {

@@ -201,7 +201,7 @@ func (l *reader) excluded(s *source) (first []string) {
 
 		switch {
 		case err != nil || slices.ContainsFunc(names, isOutside):
-			l.report(m.key(), "has an invalid %s, must be like {exclude: [docs/theme]}, with paths inside %s", extensionKey, s.written)
+			l.report(m.key(), "has an invalid %s, must be like {exclude: [themes/old]}, with paths inside %s", extensionKey, s.written)
 		case i == 0:
 			first = names
 		case !slices.Equal(names, first):
