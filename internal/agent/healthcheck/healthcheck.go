@@ -51,7 +51,6 @@ var Commands = []kind.Command{
 type Node struct {
 	services string // has a folder for each unit
 	records  string
-	systemd  string // its own state
 	// write adds a line to the log of a service.
 	write func(unit, line string)
 	// stops reports whether a unit is no longer meant to run.
@@ -64,7 +63,6 @@ type Node struct {
 var OfNode = Node{
 	services: api.ServicesDir,
 	records:  "/run/devctl/health",
-	systemd:  "/run/systemd",
 	write: func(unit, line string) {
 		// Unlike a note of unitlog, it counts as the container's output. So a failed deployment quotes it.
 		fields := map[string]string{"OBJECT_SYSTEMD_UNIT": unit, "SYSLOG_IDENTIFIER": strings.TrimSuffix(unit, ".service")}

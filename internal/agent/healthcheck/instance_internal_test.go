@@ -47,7 +47,6 @@ func newNode(t *testing.T, s api.Service) *lab {
 	l.node = Node{
 		services: l.dir,
 		records:  filepath.Join(l.dir, "records"),
-		systemd:  l.dir,
 		write:    func(_, line string) { l.log = append(l.log, line) },
 		stops:    func(context.Context, string) bool { return l.stopping },
 		fills:    func(string, []string) bool { return l.filling },

@@ -29,7 +29,7 @@ func AddServiceFlags(sess *session.Session, cmd *cobra.Command, opts *deploy.Opt
 // AddAllowFlags adds the flags that let a deployment pass its guards.
 func AddAllowFlags(cmd *cobra.Command, opts *deploy.Options) {
 	AddAllowDataLoss(cmd, &opts.AllowDataLoss)
-	cmd.Flags().BoolVar(&opts.AllowOlder, "allow-older", false, "allow undoing a newer commit or secret")
+	cmd.Flags().BoolVar(&opts.AllowOlder, "allow-older", false, "allow undoing a deployed commit or secret")
 	session.BindToEnvironment(cmd.Flags().Lookup("allow-older"))
 }
 

@@ -44,7 +44,7 @@ It prints what changes. If a service would lack its data, such as after you rena
 terminal or with --yes, it stops unless you add --allow-data-loss=NAME,NAME. Without names, the flag allows every such
 change. A volume that no service has written to needs no flag.
 
-It stops if the stack runs a newer commit or a newer secret than this checkout has, unless you add --allow-older.
+It stops if the stack runs a commit or a newer secret that this checkout lacks, unless you add --allow-older.
 
 It removes the services that the Compose files no longer have, and keeps their data. It refuses a stack that runs the
 services of another project, which has another name in its Pulumi.yaml. It also refuses a spec that lacks a running

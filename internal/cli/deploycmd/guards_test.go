@@ -176,17 +176,14 @@ func TestReplacedWorkOfAColleagueIsNamed(t *testing.T) {
 	w, _ := clitest.WithServices(t)
 	w.DeployFile(oldVolume)
 	head := commit(w, "2026-01-02T12:00:00Z")
-	other := api.Commit{Hash: strings.Repeat("a", 40), Time: head.Time.Add(-time.Hour)}
 	head.Dirty = true
 
-	for commit, warning := range map[api.Commit]string{other: "commit aaaaaaaa of bob", head: "the uncommitted changes that bob"} {
-		w.Cluster.Checkout = api.Checkout{Commit: commit, Colleague: "bob"}
-		w.Run("deploy").Want(t, 0, "warning: this replaces "+warning)
+	w.Cluster.Checkout = api.Checkout{Commit: head, Colleague: "bob"}
+	w.Run("deploy").Want(t, 0, "warning: this replaces the uncommitted changes that bob")
 
-		w.Cluster.Checkout.Colleague = ""
-		if said := w.Run("deploy").Want(t, 0).Err; strings.Contains(said, "warning") {
-			t.Errorf("it warns of the user's own work:\n%s", said)
-		}
+	w.Cluster.Checkout.Colleague = ""
+	if said := w.Run("deploy").Want(t, 0).Err; strings.Contains(said, "warning") {
+		t.Errorf("it warns of the user's own work:\n%s", said)
 	}
 }
 

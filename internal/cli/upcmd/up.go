@@ -59,8 +59,8 @@ spec, the program, the state or the resulting changes are different now. It also
 rollback of the project's services, such as a hotfix. Apps and environments may be deployed in between.
 
 With --yes, up stops if a service would lack its data, unless you add --allow-data-loss=NAME,NAME. Without names,
-the flag allows every such change. up always stops if the stack runs a newer commit or a newer secret than this
-checkout has, unless you add --allow-older.
+the flag allows every such change. up always stops if the stack runs a commit or a newer secret that this
+checkout lacks, unless you add --allow-older.
 
 An app is removed if devctl:apps no longer lists it. With --yes or --plan, up refuses that from a commit that lacks
 the last deployed one, unless --remove-app names the app.

@@ -147,10 +147,10 @@ func returns(d state.Database, server kinds.DatabaseServer) bool {
 	return d.FormerIndex(kinds.EngineImageOf(server.Service)) >= 0
 }
 
-// checkMajor refuses another major version of PostgreSQL, which does not open the files.
+// checkMajor refuses another major version of an engine that does not open the files then.
 func (c Change) checkMajor(d state.Database, server kinds.DatabaseServer) error {
 	image := kinds.EngineImageOf(server.Service)
-	has, wanted := d.Image.PostgresMajor(), image.PostgresMajor()
+	has, wanted := d.Image.FileFormat(), image.FileFormat()
 	if has == "" || wanted == "" || has == wanted || image.Same(d.Image) || returns(d, server) || d.Allows(api.NewMajor) {
 		return nil
 	}
@@ -158,8 +158,8 @@ func (c Change) checkMajor(d state.Database, server kinds.DatabaseServer) error 
 	const hint = "Keep version %s, or move the data to a new volume with a dump: `devctl docs databases` has the steps.\n" +
 		"If the new image converts the files itself, run `%s`, and deploy again."
 	return c.refuse(fmt.Sprintf(hint, has, allowCommand(d, api.NewMajor)),
-		"%s would run PostgreSQL %s, which cannot open the files of version %s in volume %s",
-		server.Service.Name, wanted, has, server.Volume.Name)
+		"%s would run %s %s, which cannot open the files of version %s in volume %s",
+		server.Service.Name, server.Name, wanted, has, server.Volume.Name)
 }
 
 // checkDirectory refuses a data directory in which the server would not find its files.

@@ -147,8 +147,8 @@ func (i EngineImage) String() string {
 // majorInTag finds the major version in names such as postgres:17.2-alpine and timescaledb:2.19-pg17.
 var majorInTag = regexp.MustCompile(`(?:(?:^|/)(?:postgres|postgresql|postgis):|:(?:.*-)?pg)(9\.\d|[1-9]\d)(?:\D|$)`)
 
-// PostgresMajor returns the major version of PostgreSQL in the image, or "" if it is unknown.
-func (i EngineImage) PostgresMajor() string {
+// FileFormat returns the major version of PostgreSQL in the image. It is "" if that is unknown, and for other engines.
+func (i EngineImage) FileFormat() string {
 	if found := majorInTag.FindStringSubmatch(i.Name); i.Major == "" && found != nil {
 		return found[1]
 	}

@@ -108,7 +108,7 @@ func TestOnlyServersWithInitScriptsHaveASetup(t *testing.T) {
 	}
 }
 
-func TestPostgresMajor(t *testing.T) {
+func TestFileFormat(t *testing.T) {
 	t.Parallel()
 	for image, want := range map[string]string{
 		"postgres:17":                       "17",
@@ -121,7 +121,7 @@ func TestPostgresMajor(t *testing.T) {
 		"team/postgres:20270110":            "",
 		"mariadb:11.8":                      "",
 	} {
-		if got := (EngineImage{Name: image}).PostgresMajor(); got != want {
+		if got := (EngineImage{Name: image}).FileFormat(); got != want {
 			t.Errorf("%s has %q, want %q", image, got, want)
 		}
 	}
