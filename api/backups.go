@@ -134,7 +134,7 @@ type BackupStatus struct {
 	First string `json:"first,omitempty"`
 	// PrunedBefore is set if a user has given up the backups before this time.
 	PrunedBefore time.Time `json:"prunedBefore,omitzero"`
-	// Drops are the deletions that wait for a backup, and the latest ones that have ended.
+	// Drops are those that are running, and the latest ones that have ended.
 	Drops []Drop `json:"drops,omitempty"`
 
 	Snapshot        time.Time `json:"snapshot,omitzero"`         // time of the last etcd snapshot
@@ -218,6 +218,8 @@ type BackupTask struct {
 	Writing bool `json:"writing,omitempty"`
 	// Replace is set for a restore that replaces keys with the same names.
 	Replace bool `json:"replace,omitempty"`
+	// NoBackup is as in a RestoreRequest.
+	NoBackup bool `json:"noBackup,omitempty"`
 	// Volumes is how many volumes a finished backup has.
 	Volumes int `json:"volumes,omitempty"`
 	// Postgres is how many PostgreSQL servers it has.
@@ -250,6 +252,8 @@ type RestoreRequest struct {
 	Backup string `json:"backup"` // name of the backup
 	// Replace allows a cluster that has keys. Those of the backup replace them, and others stay.
 	Replace bool `json:"replace,omitempty"`
+	// NoBackup replaces them without saving them first.
+	NoBackup bool `json:"noBackup,omitempty"`
 }
 
 // Backup starts a backup and returns the task. The backup has all writes from before the call. Status shows the progress.
@@ -333,8 +337,8 @@ type KeysRequest struct {
 	Before int64  // number of keys in the files already sent
 	Keys   int64  // number of keys in all files
 	Last   bool   // this is the last file of the backup
-	// Replace is as in a RestoreRequest.
-	Replace bool
+	// Replace and NoBackup are as in a RestoreRequest.
+	Replace, NoBackup bool
 }
 
 // Keys restores the keys from one file of a backup. It opens the file again for every controller that it tries.
@@ -342,6 +346,9 @@ func (c *Client) Keys(ctx context.Context, req KeysRequest, open func() (io.Read
 	query := url.Values{"backup": {req.Backup}, "before": {strconv.FormatInt(req.Before, 10)}, "keys": {strconv.FormatInt(req.Keys, 10)}, "last": {strconv.FormatBool(req.Last)}}
 	if req.Replace {
 		query.Set("replace", "true")
+	}
+	if req.NoBackup {
+		query.Set("save", "false")
 	}
 	return wrap("restore backup "+req.Backup, c.upload(ctx, PathKeys+"?"+query.Encode(), open))
 }

@@ -133,7 +133,8 @@ var (
 	CodeBackupOverdue         = define("backup-overdue", AboutStack, SeverityDegraded)
 	CodeBackupUnchecked       = define("backup-unchecked", AboutStack, SeverityDegraded)
 	CodeStackClosed           = define("stack-closed", AboutStack, SeverityDown)        // by `devctl destroy`
-	CodeDropping              = define("dropping", AboutStack, SeverityNote)            // a server is saved before its deletion
+	CodeDropping              = define("dropping", AboutStack, SeverityNote)            // a Drop keeps some data closed
+	CodeHalfReplaced          = define("half-replaced", AboutStack, SeverityDown)       // and it cannot be undone now
 	CodeSnapshotFailed        = define("snapshot-failed", AboutStack, SeverityDegraded) // of etcd
 	CodePostgresBackupsBehind = define("postgres-backups-behind", AboutPostgres, SeverityDegraded)
 	CodeRecoveryIncomplete    = define("recovery-incomplete", AboutStack, SeverityDegraded)

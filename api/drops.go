@@ -1,22 +1,27 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"time"
+
+	"devctl/internal/base/lists"
 )
 
 // PathDrops answers GET with the latest Drop of each subject. POST starts one for the whole stack.
 const PathDrops = "/v1/drops"
 
-// DropKind is the sort of data that a Drop deletes.
+// DropKind is the sort of data that a Drop is about.
 type DropKind string
 
 // The kinds of drops. The controllers only close and save a whole stack, and `devctl destroy` deletes it.
 const (
 	DropRedis    DropKind = "redis"
+	DropCluster  DropKind = "redis-cluster"
 	DropPostgres DropKind = "postgres"
 	DropVolume   DropKind = "volume"
 	DropStack    DropKind = "stack"
@@ -39,6 +44,8 @@ func (s DropSubject) Title() string {
 	switch s.Kind {
 	case DropRedis:
 		return "Redis server " + s.Name
+	case DropCluster:
+		return "the Redis Cluster"
 	case DropPostgres:
 		return "PostgreSQL server " + s.Name
 	case DropVolume:
@@ -50,52 +57,129 @@ func (s DropSubject) Title() string {
 // DropStep is how far a Drop is.
 type DropStep string
 
-// The steps of a drop, in their order. Each one can lead to DropFailed, which lets the writers continue.
+// The steps of drops. Each one can lead to DropFailed, which lets the writers continue.
 const (
-	DropClosing   DropStep = "closing" // its writers stop
+	DropWaiting   DropStep = "waiting"   // for another operation
+	DropPreparing DropStep = "preparing" // nothing is closed yet
+	DropClosing   DropStep = "closing"   // its writers stop
 	DropSaving    DropStep = "saving"
 	DropChecking  DropStep = "checking"
+	DropCopying   DropStep = "copying" // to another node
+
 	DropDeleting  DropStep = "deleting"
-	DropRestoring DropStep = "restoring" // instead of DropDeleting
-	DropDone      DropStep = "done"
-	DropFailed    DropStep = "failed"
+	DropRestoring DropStep = "restoring" // its holder writes
+	DropSwitching DropStep = "switching" // the volumes get their new node
+
+	DropUndoing     DropStep = "undoing"     // half-replaced data comes back from its backup
+	DropInterrupted DropStep = "interrupted" // that is not possible now, so the data stays closed
+
+	DropDone   DropStep = "done"
+	DropFailed DropStep = "failed"
 )
 
-// Drop is a deletion that loses no acknowledged write: the controllers stop the writers, save the data, check the saved
-// copy, and only then delete the data.
+// Drop is the record of an operation that closes data to its writers, so that it loses no acknowledged write. The controllers
+// stop the writers, save or copy the data, and only then delete, replace or move it.
 type Drop struct {
 	DropSubject
-	Created time.Time `json:"created,omitzero"` // of the server; a later one may get its name
-	Full    bool      `json:"full,omitempty"`   // the backup builds on no earlier one
-	Begun   time.Time `json:"begun"`
-	Step    DropStep  `json:"step"`
-	Backup  string    `json:"backup,omitempty"`  // has the data; empty without data, and for a server with its own archive
-	Problem string    `json:"problem,omitempty"` // why it has failed
-	// Restore is set if a restore overwrites the data. Its request keeps moving Expires, after which the drop fails.
-	Restore bool      `json:"restore,omitempty"`
+	// Action is empty for a deletion and for a restore. See Does.
+	Action   Activity  `json:"action,omitempty"`
+	Holder   string    `json:"holder,omitempty"` // as in an Operation
+	Created  time.Time `json:"created,omitzero"` // of the server; a later one may get its name
+	Full     bool      `json:"full,omitempty"`   // the backup builds on no earlier one
+	NoBackup bool      `json:"noBackup,omitempty"`
+	Begun    time.Time `json:"begun"`
+	Step     DropStep  `json:"step"`
+	Backup   string    `json:"backup,omitempty"`  // has the data; empty without data, and for a server with its own archive
+	Problem  string    `json:"problem,omitempty"` // why it has failed
+	// FailedAt is the step that has failed.
+	FailedAt DropStep `json:"failedAt,omitempty"`
+	// Restore is set if the data is not deleted.
+	Restore bool `json:"restore,omitempty"`
+	// From names the backup that a restore reads.
+	From string `json:"from,omitempty"`
+	// Expires is set if a request writes the data. It keeps moving this time, after which the drop fails.
 	Expires time.Time `json:"expires,omitzero"`
-	// Replaced is set for data that a restore replaces, or has replaced. Its backup has nothing else, and never counts
-	// as the latest one.
+	// Between is set while that request has ended, and another one brings more files.
+	Between bool `json:"between,omitempty"`
+	// Partial is set while the data may be half replaced.
+	Partial bool `json:"partial,omitempty"`
+	// Group is set if several volumes may go together.
+	Group *VolumeGroup `json:"group,omitempty"`
+	// Replaced is set if the backup has nothing else. It then never counts as the latest one.
 	Replaced bool `json:"replaced,omitempty"`
 	// Unused is set for a stack without backups whose services have never worked.
 	Unused bool `json:"unused,omitempty"`
-	// Reopening is set after a failure or a restore, until all databases are known to take writes again.
+	// Reopening is set after its end, until all databases are known to take writes again, and a move has left no copy.
 	Reopening bool `json:"reopening,omitempty"`
 }
 
-// Running reports whether the controllers still work on it.
+// VolumeGroup is the volumes of a Drop. The other fields are for a move.
+type VolumeGroup struct {
+	Names []string `json:"names"`
+	From  string   `json:"from,omitempty"`
+	To    string   `json:"to,omitempty"`
+	// Claimed means that all files under these names on both nodes belong to the move.
+	Claimed bool `json:"claimed,omitempty"`
+}
+
+// Does returns its action.
+func (d Drop) Does() Activity {
+	switch {
+	case d.Action != "":
+		return d.Action
+	case d.Restore:
+		return ActivityRestore
+	}
+	return ActivityDeletion
+}
+
+// Subjects returns all data that it closes.
+func (d Drop) Subjects() []DropSubject {
+	if d.Group == nil {
+		return []DropSubject{d.DropSubject}
+	}
+	return lists.Map(d.Group.Names, DropVolume.Named)
+}
+
+// Running reports whether it has not ended.
 func (d Drop) Running() bool { return d.Step != DropDone && d.Step != DropFailed }
 
 // Closes reports whether it keeps clients from writing. A saved stack stays closed until it is destroyed.
-func (d Drop) Closes() bool { return d.Running() || d.Step == DropDone && d.Kind == DropStack }
+func (d Drop) Closes() bool {
+	return d.Running() && d.Step != DropWaiting && d.Step != DropPreparing || d.Step == DropDone && d.Kind == DropStack
+}
+
+// again returns the command that repeats a restore or an import.
+func (d Drop) again() string {
+	switch {
+	case d.Action == ActivityImport:
+		return "`devctl redis import " + cmp.Or(d.Name, "--cluster") + " SOURCE`"
+	case d.Kind == DropCluster:
+		return "`devctl backup restore " + d.From + " --cluster`"
+	}
+	return fmt.Sprintf("`devctl backup restore %s --%s %s`", d.From, d.Kind, d.Name)
+}
 
 // AddTo adds the subjects that are closed.
 func (b BackupStatus) AddTo(f *StackFacts) {
 	for _, d := range b.Drops {
 		if d.Closes() {
-			f.Closed = append(f.Closed, d.DropSubject)
+			f.Closed = append(f.Closed, d.Subjects()...)
 		}
 	}
+}
+
+// CheckWhole fails while some data may be half replaced. No backup may have it.
+func (b BackupStatus) CheckWhole(subject DropSubject) error {
+	if d, found := lists.Find(b.Drops, func(d Drop) bool { return d.DropSubject == subject && d.Partial }); found {
+		return fmt.Errorf("it is half replaced by an unfinished %s", d.Does())
+	}
+	return nil
+}
+
+// ClosesVolume reports whether a Drop keeps all services away from one of the volumes.
+func (f StackFacts) ClosesVolume(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return slices.Contains(f.Closed, DropVolume.Named(name)) })
 }
 
 // IsClosed reports whether a Drop keeps clients away from a subject, or from the whole stack.

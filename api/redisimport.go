@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 )
 
 // Paths of the controller's API for the data of a Redis server, and of the Redis Cluster.
@@ -29,10 +30,17 @@ func (c *Client) RedisUsage(ctx context.Context, server string) (RedisUsage, err
 }
 
 // ImportRedis writes the keys and functions of a Redis file into a server, or into the Redis Cluster if server is empty.
-// They replace those with the same names. open is as for Keys.
+// They replace those with the same names, after the controllers have saved the present keys with a Drop. open is as for Keys.
 func (c *Client) ImportRedis(ctx context.Context, server string, open func() (io.ReadCloser, error)) error {
 	path := redisPath(server, PathRedisImport, PathClusterImport)
 	return wrap("write the keys", c.upload(ctx, path, open))
+}
+
+// OverwriteRedis is ImportRedis without saving the present keys.
+func (c *Client) OverwriteRedis(ctx context.Context, server string, open func() (io.ReadCloser, error)) error {
+	path, _, _ := strings.Cut(redisPath(server, PathRedisImport, PathClusterImport), "?")
+	query := url.Values{"name": {server}, "save": {"false"}}
+	return wrap("write the keys", c.upload(ctx, path+"?"+query.Encode(), open))
 }
 
 func redisPath(server, ofServer, ofCluster string) string {

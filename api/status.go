@@ -55,6 +55,8 @@ type Status struct {
 	Fault *Fault `json:"fault,omitempty"`
 	// Maintenance is the last one of the servers.
 	Maintenance *Maintenance `json:"maintenance,omitempty"`
+	// Operations are the backups, restores, deletions, moves and turns that have not ended.
+	Operations []Operation `json:"operations,omitempty"`
 }
 
 // Verdict is the state of a stack in one word.

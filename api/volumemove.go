@@ -6,9 +6,9 @@ import (
 )
 
 // PathVolumeMove changes the node of volumes.
-const PathVolumeMove = "/v1/volume/move" // PUT MoveRequest → nothing
+const PathVolumeMove = "/v1/volume/move" // POST MoveRequest → Drop, PUT MoveRequest → nothing
 
-// MoveRequest says that another node has the data of some volumes.
+// MoveRequest moves volumes to another node.
 type MoveRequest struct {
 	Names []string `json:"names"`
 	From  string   `json:"from"`
@@ -19,7 +19,12 @@ type MoveRequest struct {
 	Check bool `json:"check,omitempty"`
 }
 
-// MoveVolumes changes the node of all these volumes or of none. Their services follow them.
+// StartMove lets the controllers stop the services of volumes, and copy these to another node. Drops shows the progress.
+func (c *Client) StartMove(ctx context.Context, req MoveRequest) (Drop, error) {
+	return c.ask[Drop](ctx, "move volumes", http.MethodPost, PathVolumeMove, req)
+}
+
+// MoveVolumes says that another node already has the data. It changes the node of all these volumes or of none.
 func (c *Client) MoveVolumes(ctx context.Context, req MoveRequest) error {
 	return wrap("move volumes", c.call(ctx, http.MethodPut, PathVolumeMove, req, &struct{}{}))
 }

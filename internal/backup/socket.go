@@ -13,6 +13,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"devctl/api"
 )
 
 // answerTimeout is how long the server may take to answer a complete request.
@@ -133,6 +135,9 @@ func (s Remote) send(ctx context.Context, method, path string, body io.Reader) (
 		return nil, fmt.Errorf("backup %s: %w", path, fs.ErrNotExist)
 	}
 	reason, err := io.ReadAll(io.LimitReader(resp.Body, maxInfo))
+	if refusal := (&api.Error{Status: resp.StatusCode}); json.Unmarshal(reason, refusal) == nil { // of a controller in between
+		return nil, refusal
+	}
 	return nil, errors.Join(errors.New(cmp.Or(string(bytes.TrimSpace(reason)), resp.Status)), err)
 }
 

@@ -75,8 +75,8 @@ func CheckPart(ctx context.Context, from Reader, info Info, p Part, keys Keys) (
 	return func(file int) (io.ReadCloser, error) { return OpenPlain(ctx, from, info, numbers[file], keys) }, nil
 }
 
-// OpenChecked checks a part with one file in the controllers' place, which may be nil, and opens it.
-func OpenChecked(ctx context.Context, from Place, name string, p Part, keys Keys) (io.ReadCloser, error) {
+// CheckStored is CheckPart for a backup in the controllers' place, which may be nil.
+func CheckStored(ctx context.Context, from Place, name string, p Part, keys Keys) (Opener, error) {
 	if from == nil {
 		return nil, ErrNoPlace
 	}
@@ -84,9 +84,5 @@ func OpenChecked(ctx context.Context, from Place, name string, p Part, keys Keys
 	if err != nil {
 		return nil, err
 	}
-	open, err := CheckPart(ctx, from, info, p, keys)
-	if err != nil {
-		return nil, err
-	}
-	return open(0)
+	return CheckPart(ctx, from, info, p, keys)
 }

@@ -55,7 +55,11 @@ func TestUnknownDumpIsStored(t *testing.T) {
 			if err != nil || info.Empty() || !strings.Contains(info.Unchecked(), want) {
 				t.Fatalf("the backup is %+v: %v", info, err)
 			}
-			stored, err := backup.OpenChecked(ctx, dir, d.Name, backup.ServerPart.Named("cache"), func(string) (string, error) { return key, nil })
+			open, err := backup.CheckStored(ctx, dir, d.Name, backup.ServerPart.Named("cache"), func(string) (string, error) { return key, nil })
+			if err != nil {
+				t.Fatal(err)
+			}
+			stored, err := open(0)
 			if err != nil {
 				t.Fatal(err)
 			}

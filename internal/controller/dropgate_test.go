@@ -19,6 +19,11 @@ var droppingRoutes = map[string]string{
 	"POST " + api.PathPostgresRestore: "postgres/postgresbackups/restore.go",
 	"DELETE " + api.PathRedis:         "redis/redisservers/deletion.go",
 	"POST " + api.PathRedisData:       "redis/redisservers/backups.go",
+	"POST " + api.PathRedisImport:     "redis/redisservers/import.go",
+	"POST " + api.PathClusterImport:   "redis/redisbackups/import.go",
+	"POST " + api.PathRestore:         "redis/redisbackups/restore.go",
+	"POST " + api.PathKeys:            "redis/redisbackups/restore.go",
+	"POST " + api.PathVolumeMove:      "operations.go",
 	"DELETE " + api.PathVolume:        "services/volumebackups/deletion.go",
 }
 
@@ -27,11 +32,7 @@ var routesWithoutDrop = map[string]string{
 	"DELETE " + api.PathEnvironments:    "the data of environments is temporary",
 	"POST " + api.PathVolumeJob:         "replaced files stay in another volume, and only a drop discards one that the stack has",
 	"POST " + api.PathExec:              "a command writes like any client, and a closed server refuses it",
-	"POST " + api.PathRedisImport:       "it writes keys like any client, and devctl exports the present ones first",
-	"POST " + api.PathClusterImport:     "as for a Redis server",
 	"POST " + api.PathBackupPrune:       "the latest backup stays, with all that it needs",
-	"POST " + api.PathRestore:           "as for an import into the Redis Cluster",
-	"POST " + api.PathKeys:              "as for an import into the Redis Cluster",
 	"POST " + api.PathArchive:           "it refuses a service that has data",
 	"POST " + api.PathPostgresPromotion: "it gives up the commits of members that are lost, after a question",
 }
@@ -55,7 +56,7 @@ var harmlessRoutes = map[string][]string{
 
 func TestRoutesThatDropDataUseTheDrop(t *testing.T) {
 	t.Parallel()
-	startsDrop := regexp.MustCompile(`backups\.(Delete|Replace)\(|return begin\(`)
+	startsDrop := regexp.MustCompile(`backups\.(Delete|Replace|Start)\(|return Begin\(`)
 	found := 0
 	for _, rt := range writingRoutes() {
 		name := rt.Method + " " + rt.Path
@@ -88,7 +89,8 @@ var deletingFiles = map[string]string{
 	"kinds/redis/redisservers/deletion.go":       "the last step of a drop",
 	"kinds/redis/redisservers/servers.go":        "the last step of a drop",
 	"kinds/services/volumebackups/deletion.go":   "the last step of a drop",
-	"kinds/services/volumebackups/move.go":       "the node's share in that step",
+	"kinds/services/volumebackups/discard.go":    "the node's share in that step",
+	"kinds/services/volumebackups/move.go":       "the copy that a move has left",
 
 	"kinds/redis/redisservers/mrredis.go":      "mr-redis' API promises to delete at once",
 	"kinds/redis/redisservers/page.go":         "the servers of visitors are in no backup",
@@ -102,7 +104,6 @@ var deletingFiles = map[string]string{
 	"kinds/services/folders/units.go":        "a surplus copy of a replicated volume",
 	"kinds/kind/volumes.go":                  "the locations of volumes that are gone",
 	"kinds/postgres/postgresservers/pass.go": "the locations of volumes that are gone",
-	"ops/volumes/move.go":                    "the copy that a move has left",
 	"ops/volumes/volumes.go":                 "the copy that a refused import has left",
 }
 

@@ -66,7 +66,7 @@ func (c *controller) checkChange(rt kind.Route, r *http.Request) error {
 
 	// A drop may be repeated, and jobs for volumes check each step, because some only clean up.
 	if s.Closed() && rt.Path != api.PathDrops && rt.Path != api.PathVolumeJob {
-		return kind.CheckOpen(s.Facts(), api.WholeStack)
+		return kind.CheckOpen(s.Values, api.WholeStack)
 	}
 	app := r.Header.Get(api.AppHeader)
 	if app == "" {

@@ -1,12 +1,7 @@
 package kinds
 
 import (
-	"context"
-	"time"
-
 	"devctl/api"
-	"devctl/internal/kinds/backups"
-	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/services/containers"
 	"devctl/internal/kinds/services/volumebackups"
 )
@@ -27,8 +22,3 @@ func EngineImageOf(s api.Service) EngineImage { return containers.EngineImageOf(
 
 // SavesVolumes reports whether the backups of a deployment have the volumes of its services.
 func SavesVolumes(d api.Deployment) bool { return volumebackups.On(d) }
-
-// RequestBackup lets the leader take a backup, and returns its task.
-func RequestBackup(ctx context.Context, store kind.Store, now time.Time) (api.BackupTask, error) {
-	return backups.Request(ctx, store, now)
-}

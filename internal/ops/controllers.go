@@ -24,6 +24,7 @@ type Controllers interface {
 	EndTurn(ctx context.Context, node string) error
 	Run(ctx context.Context, req api.RunRequest) (api.Run, error)
 	Volume(ctx context.Context, req api.VolumeRequest) error
+	StartMove(ctx context.Context, req api.MoveRequest) (api.Drop, error)
 	MoveVolumes(ctx context.Context, req api.MoveRequest) error
 	Grant(ctx context.Context, req api.AccessRequest) (api.AccessResponse, error)
 	ChaosPlan(ctx context.Context) (api.ChaosPlan, error)
@@ -100,6 +101,7 @@ type Servers interface {
 	UpdateRedis(ctx context.Context, req api.RedisServerRequest) (api.RedisServerStatus, error)
 	SwitchoverRedis(ctx context.Context, req api.SwitchoverRequest) error
 	RedisUsage(ctx context.Context, server string) (api.RedisUsage, error)
+	OverwriteRedis(ctx context.Context, server string, open func() (io.ReadCloser, error)) error
 	ImportRedis(ctx context.Context, server string, open func() (io.ReadCloser, error)) error
 }
 

@@ -31,6 +31,8 @@ type Observed struct {
 	Owners owner.Directory
 	// Changed are the services from Compose files that have not worked yet in this version.
 	Changed []string
+	// Suspended are those with a closed volume. They stop at once, and return later.
+	Suspended []string
 	// Ended are the services that run once, and whose current version has ended with success.
 	Ended []string
 	// Unproven are instances of changed services that run, but may still crash, or whose predecessor still has visitors.
@@ -133,7 +135,7 @@ func (r *round) timingOf(op Operation) timing {
 	if r.waits(op) || interrupts(op, r.now) && !r.routed {
 		return later
 	}
-	if units.IsImage(a.Unit) || r.yields(op) {
+	if units.IsImage(a.Unit) || r.yields(op) || op.Kind == Delete && slices.Contains(r.now.Suspended, a.Service) {
 		return atOnce
 	}
 

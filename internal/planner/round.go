@@ -77,6 +77,7 @@ func newRound(ops []Operation, current []api.Assignment, now Observed) *round {
 	}
 	for _, service := range now.Changed {
 		r.changing[service] = true
+		r.advancing[service] = slices.Contains(now.Suspended, service)
 	}
 
 	for i, op := range ops {

@@ -67,6 +67,34 @@ func TestSuccessorWithVolume(t *testing.T) {
 	}
 }
 
+// TestClosedVolume closes the volume of a database, while it and its client both have a new version.
+func TestClosedVolume(t *testing.T) {
+	t.Parallel()
+	db := database("db", "data")
+	client := service("web", 1, 80)
+	client.DependsOn = []api.Dependency{{Service: "db", Healthy: true}}
+	current := apply(nil, Assignments(stored(db, client), nil))
+
+	db.Image = "db:2"
+	client.Image = "web:2"
+	closed := stored(db, client)
+	closed.Closed = []api.DropSubject{api.DropVolume.Named("data")}
+
+	var passes []string
+	for range 10 {
+		now := healthy(current)
+		now.Changed = []string{"db", "web"}
+		now.Suspended = []string{"db"}
+		ops := Next(Assignments(closed, current), current, now)
+		if current = apply(current, ops); instanceSteps(ops) != "" {
+			passes = append(passes, instanceSteps(ops))
+		}
+	}
+	if diff := cmp.Diff([]string{"halt app-db-1 worker-1", "delete app-db-1 worker-1"}, passes); diff != "" {
+		t.Errorf("passes (-want +got):\n%s", diff)
+	}
+}
+
 // TestSuccessorThatStopsFirst replaces a version that has started first. Their units differ, but they never run together.
 func TestSuccessorThatStopsFirst(t *testing.T) {
 	t.Parallel()

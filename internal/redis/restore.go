@@ -91,6 +91,19 @@ func (r *Restorer) Restore(ctx context.Context, file io.Reader) error {
 	}
 }
 
+// Flush deletes all keys.
+func (r *Restorer) Flush(ctx context.Context) error {
+	primaries, err := r.ask(ctx)
+	for address := range primaries {
+		_, flushErr := Once(ctx, address, r.Creds, Command{"FLUSHALL", "ASYNC"})
+		err = errors.Join(err, flushErr)
+	}
+	if err != nil {
+		return fmt.Errorf("delete the keys: %w", err)
+	}
+	return nil
+}
+
 // send writes all entries, even if primaries change meanwhile.
 func (r *Restorer) send(ctx context.Context, batch []rdb.Entry) error {
 	retry := backoff.Backoff{Max: time.Second}

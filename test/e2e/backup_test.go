@@ -3,11 +3,14 @@ package e2e
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -126,6 +129,9 @@ func importAndExport(t *testing.T, s *stack, c *redis.ClusterClient, total int) 
 	s.must(t, "backup", "restore", "--at", "0s ago", "--redis", "cache", "--yes")
 	want.Equal(t, cache())
 
+	interruptAnImport(t, s)
+	want.Equal(t, cache())
+
 	file := filepath.Join(t.TempDir(), "keys.rdb.gz")
 	s.must(t, "redis", "export", "cache", file)
 	s.must(t, "redis", "import", "--cluster", file, "--yes")
@@ -144,6 +150,41 @@ func importAndExport(t *testing.T, s *stack, c *redis.ClusterClient, total int) 
 		t.Errorf("an import into a cache that is too small: exit %d:\n%s", r.code, r.stderr)
 	}
 	want.Equal(t, cache())
+}
+
+// interruptAnImport sends the first keys of a file to the cache, leaves, and waits until the controllers have cleaned up.
+func interruptAnImport(t *testing.T, s *stack) {
+	keys, send := io.Pipe()
+	var importing sync.WaitGroup
+	importing.Go(func() {
+		if s.controllers.ImportRedis(t.Context(), "cache", func() (io.ReadCloser, error) { return keys, nil }) == nil {
+			t.Error("half of a file was imported")
+		}
+	})
+
+	file := []byte("REDIS0010")
+	for i := range 10 * portion {
+		file = fmt.Appendf(file, "\x00\x0anew-%06d\x01x", i)
+	}
+	if _, err := send.Write(file); err != nil {
+		t.Fatal(err)
+	}
+	s.waitStatus(t, "the import writes", func(st api.Status) error {
+		if st.Backups.CheckWhole(api.DropRedis.Named("cache")) == nil {
+			return fmt.Errorf("%+v", st.Operations)
+		}
+		return nil
+	})
+	s.says(t, 1, "import of Redis server cache", "redis", "delete", "cache", "--yes")
+
+	send.CloseWithError(errors.New("the laptop has left"))
+	importing.Wait()
+	s.waitStatus(t, "the import is undone", func(st api.Status) error {
+		if len(st.Operations) > 0 {
+			return fmt.Errorf("%+v", st.Operations)
+		}
+		return nil
+	})
 }
 
 // keys returns the number of keys in all primaries.

@@ -306,7 +306,7 @@ func TestVolumeBackups(t *testing.T) {
 		s.must(t, "up", "--yes")
 		worker = "worker-2"
 		onNode(t, "mkdir -p unused/_data/other")
-		fails(t, "still has the data of a deleted volume", "volume", "move", "data", "worker-2", "--yes")
+		fails(t, "still has files of an earlier volume", "volume", "move", "data", "worker-2", "--yes")
 		waitForPage(t, note, "second")
 		onNode(t, "podman volume create unused; podman volume rm unused")
 		s.must(t, "volume", "move", "data", "worker-2", "--yes")

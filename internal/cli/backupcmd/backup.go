@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/api"
 	"devctl/internal/backup"
 	"devctl/internal/base/bytesize"
 	"devctl/internal/cli/cmdutil"
@@ -148,7 +149,7 @@ func backupGrid(all []backups.Stored, now time.Time) *output.Grid {
 	for _, b := range all {
 		contents := view.Contents(b.Keys, len(b.Volumes), len(b.Postgres))
 		if b.Replaced {
-			contents += "; only what a restore has replaced: " + backup.JoinParts(b.Parts())
+			contents += "; only replaced data: " + backup.JoinParts(b.Parts())
 		}
 		if parts := b.UncheckedParts(); len(parts) > 0 {
 			contents += "; unchecked: " + backup.JoinParts(parts)
@@ -257,25 +258,30 @@ func warnOfOldDumps(sess *session.Session, text string) {
 func newBackupCancelCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "cancel",
-		Short: "End the backup that the controllers are taking",
+		Short: "End the running backup, restore, deletion or move",
 		Long: `Ends the running backup, kills its backup commands, and lets paused services continue. Earlier backups stay.
 If the schedule is due, the controllers try again after 10 minutes.
 
-It also ends each deletion that waits for its backup, and starts the services that "destroy" has stopped.`,
+It also ends each deletion, restore, import and move that "status" lists, and starts the services that "destroy" has
+stopped. Half-replaced keys come back from their backup. If that is not possible, another cancel opens them as they are.`,
 		Example:     `  devctl backup cancel`,
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return sess.WithControllers(cmd.Context(), func(c session.Cluster, _ *stacks.Outputs) error {
+				before, _ := ops.Ask(cmd.Context(), c.Drops) // it only names what ends
 				task, err := ops.Ask(cmd.Context(), c.CancelBackup)
-				switch {
-				case err != nil:
-				case task.Backup == "":
-					sess.Say("Cancelled the deletion. Services start, and databases take clients again.")
-				default:
+				if err != nil {
+					return err
+				}
+
+				for _, d := range api.ToCancel(before, task.Backup != "") {
+					sess.Say("Cancelled %s.", d.Operation())
+				}
+				if task.Backup != "" {
 					sess.Say("Cancelled backup %s. %s takes another one.", task.Backup, sess.Command("backup create"))
 				}
-				return err
+				return nil
 			})
 		},
 	}

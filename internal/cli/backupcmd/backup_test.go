@@ -258,7 +258,7 @@ func TestOnlyItsNameSelectsABackupOfReplacedData(t *testing.T) {
 	all[0].Replaced = true
 	w.Session.Host.Backups = &clitest.FakeBackups{All: all}
 
-	clitest.WantWords(t, w.Run("backup", "list").Want(t, 0).Out, "only what a restore has replaced")
+	clitest.WantWords(t, w.Run("backup", "list").Want(t, 0).Out, "only replaced data")
 	for _, choice := range []string{"--latest", "--at=0s ago", all[0].Name} {
 		w.Run("backup", "restore", choice, "--redis", "cache").Want(t, 0)
 	}

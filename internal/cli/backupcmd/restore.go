@@ -18,7 +18,6 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/ops"
 	"devctl/internal/ops/backups"
-	"devctl/internal/ops/redisops"
 )
 
 func newBackupRestoreCommand(sess *session.Session) *cobra.Command {
@@ -142,11 +141,6 @@ func runBackupRestore(cmd *cobra.Command, sess *session.Session, which choice, o
 	_, _ = sess.KeepBackupKey(ctx, spec) // the restore names a key that it lacks
 	show := sess.Display()
 	defer show.Close()
-	if !noBackup && slices.Contains(occupied, backup.Cluster) {
-		if err := sess.KeepKeys(ctx, sess.Stack(c), redisops.Target(backup.Cluster.Name)); err != nil {
-			return err
-		}
-	}
 
 	keys := backups.KeysOf(catalog.Home, cmp.Or(from.OtherStack, spec.Stack))
 	plan := backups.Restore{From: from, Backups: catalog, Keys: keys, Now: sess.Now(), Timeout: timeout, Replace: occupied}

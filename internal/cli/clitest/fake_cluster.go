@@ -26,6 +26,7 @@ type fakeCluster struct {
 
 	fakeDatabases
 	fakeDrops
+	NodeVersions map[string]string // of devctl, by node
 	fakeArchives
 	fakeAlarms
 	fakeLogShipping
@@ -234,7 +235,7 @@ func (c *fakeCluster) Assignments(context.Context) (api.Assigned, error) {
 	return api.Assigned{
 		Deployed: "rev1", Deployment: c.Desired, Assignments: c.Assigned, Live: c.Live,
 		Project: c.Project, Repository: c.Repository, Commit: c.Commit, Checkout: c.Checkout,
-		Volumes: c.Volumes, Servers: c.Requested,
+		Volumes: c.Volumes, Servers: c.Requested, Releases: c.NodeVersions,
 	}, c.Deaf
 }
 

@@ -23,7 +23,14 @@ func (c *fakeImports) RedisUsage(_ context.Context, server string) (api.RedisUsa
 	return usage, nil
 }
 
-func (c *fakeImports) ImportRedis(_ context.Context, server string, open func() (io.ReadCloser, error)) error {
+func (c *fakeCluster) ImportRedis(ctx context.Context, server string, open func() (io.ReadCloser, error)) error {
+	if c.Holding[server].Keys > 0 {
+		c.drop = api.Drop{DropSubject: api.DropRedis.Named(server), Step: api.DropDone, Restore: true, Backup: "replaced"}
+	}
+	return c.OverwriteRedis(ctx, server, open)
+}
+
+func (c *fakeImports) OverwriteRedis(_ context.Context, server string, open func() (io.ReadCloser, error)) error {
 	if c.RefuseImport != nil {
 		return c.RefuseImport
 	}

@@ -19,6 +19,10 @@ func (c *fakeCluster) VolumeJob(ctx context.Context, open func() (io.ReadCloser,
 	return c.VolumeJobs.Send(ctx, open)
 }
 
+func (c *fakeCluster) StartMove(context.Context, api.MoveRequest) (api.Drop, error) {
+	return api.Drop{}, errNoDisks
+}
+
 func (c *fakeCluster) MoveVolumes(context.Context, api.MoveRequest) error { return errNoDisks }
 
 func (c *fakeCluster) BackupKey(context.Context) (string, error) {

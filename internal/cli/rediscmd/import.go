@@ -7,12 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"devctl/internal/backup"
 	"devctl/internal/base/lists"
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/kinds"
 	"devctl/internal/ops"
+	"devctl/internal/ops/backups"
 	"devctl/internal/ops/host"
 	"devctl/internal/ops/redisops"
 	"devctl/internal/redis/scan"
@@ -25,8 +27,8 @@ func newRedisImportCommand(sess *session.Session) *cobra.Command {
 		Use:   "import NAME|--cluster FILE|URL",
 		Short: "Copy keys from another Redis, or from an RDB file",
 		Long: `Copies all keys with their expiry times, and all functions, into a Redis server or the Redis Cluster. They replace
-those with the same names, and other keys stay. If the target has keys, the command asks first, and saves them in
-devctl's data folder.
+those with the same names, and other keys stay. If the target has keys, the command asks first, and the
+controllers save them in a backup. The target takes no clients until the import has ended.
 
 A redis:// or rediss:// URL can lead to any version of Redis or Valkey, and to a cluster. This machine reads it as an
 ordinary client. A number at the end of the URL selects one database. REDISCLI_AUTH can hold the password.
@@ -35,7 +37,7 @@ A file must be from Redis up to 7.2, Valkey up to 8, or "redis export". It may b
 standard input.
 
 The import reads the whole source into a temporary file first. If that fails, or if the target cannot store a part of
-the data, nothing changes. If it fails later, run it again.`,
+the data, nothing changes. If it fails later, the controllers bring the saved keys back.`,
 		Example: `  devctl redis import cache "$OLD_REDIS_URL"
   devctl redis import cache dump.rdb
   devctl redis import --cluster rediss://old.example.com:6379/0`,
@@ -56,7 +58,8 @@ the data, nothing changes. If it fails later, run it again.`,
 				return err
 			}
 			defer closeSource()
-			return runImport(cmd, sess, redisops.Import{From: source, To: target, Partial: partial, AllowFull: allowFull}, noBackup)
+			work := redisops.Import{From: source, To: target, Partial: partial, AllowFull: allowFull, NoBackup: noBackup}
+			return runImport(cmd, sess, work)
 		},
 	}
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "import into the Redis Cluster")
@@ -121,13 +124,14 @@ func openSource(cmd *cobra.Command, sess *session.Session, from string) (source 
 	return redisops.File{In: file}, func() { _ = file.Close() }, nil
 }
 
-func runImport(cmd *cobra.Command, sess *session.Session, work redisops.Import, noBackup bool) (err error) {
+func runImport(cmd *cobra.Command, sess *session.Session, work redisops.Import) (err error) {
 	ctx := cmd.Context()
 	if work.TempDir, err = host.DataDir(sess.Getenv); err != nil {
 		return err
 	}
 
 	var done redisops.Result
+	var wayBack string
 	err = sess.WithControllers(ctx, func(c session.Cluster, _ *stacks.Outputs) error {
 		users, err := sess.MayChange(ctx, c, dataOf(work.To))
 		if err != nil {
@@ -143,14 +147,10 @@ func runImport(cmd *cobra.Command, sess *session.Session, work redisops.Import, 
 
 		work.Usage = usage
 		defer sess.Display().Close()
-		if usage.Keys > 0 && !noBackup {
-			if err := sess.KeepKeys(ctx, sess.Stack(c), work.To); err != nil {
-				return err
-			}
-		}
 		if done, err = work.Run(ctx, sess.Stack(c)); err != nil {
 			return err
 		}
+		wayBack = sess.Stack(c).WayBack(ctx, work.To.Subject())
 		sess.Stack(c).BackUpImport(ctx)
 		return nil
 	})
@@ -159,6 +159,10 @@ func runImport(cmd *cobra.Command, sess *session.Session, work redisops.Import, 
 	}
 
 	sess.Say("Imported %s into %s.", describeContents(done), work.To)
+	if wayBack != "" {
+		part := backup.PartKind(work.To.Subject().Kind).Named(string(work.To))
+		sess.Say("%s brings the replaced keys back.", sess.Command(backups.RestoreCommand(wayBack, part)))
+	}
 	if done.Expired > 0 {
 		sess.Say("Left out %s that had expired.", view.KeyCount(int64(done.Expired)))
 	}

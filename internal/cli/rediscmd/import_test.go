@@ -11,6 +11,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup/rdb"
+	"devctl/internal/base/version"
 	"devctl/internal/cli/clitest"
 	"devctl/internal/cli/cmdutil"
 	"devctl/test/redisdata"
@@ -113,20 +114,17 @@ func TestImportAsksIfTheTargetHasKeys(t *testing.T) {
 	if w.Cluster.Imported != nil {
 		t.Fatal("it has imported without a yes")
 	}
+
 	w.Terminal("yes")
-	w.Cluster.Shards = []string{"REDIS0010"}
-	w.Run("redis", "import", "cache", file).Want(t, 1, "cannot be saved first", "--no-backup")
+	w.Cluster.NodeVersions = map[string]string{"main-1": version.Last}
+	w.Run("redis", "import", "cache", file).Want(t, 1, "main-1 still runs devctl "+version.Last)
 	if w.Cluster.Imported != nil {
-		t.Fatal("it has replaced keys that it could not save")
+		t.Fatal("it has replaced keys that the controllers do not save")
 	}
 
 	w.Terminal("yes")
-	w.Cluster.Shards = []string{string(redisdata.File("REDIS0010\x00\x01a\x07present"))}
-	w.Run("redis", "import", "cache", file).Want(t, 0, "Imported 1 key into", "Left out 1 key that had expired.", "brings them back")
-	kept, err := os.ReadFile(filepath.Join(w.Environ["DEVCTL_HOME"], "replaced/local/cache-20261121T120000.000Z.rdb"))
-	if err != nil || !strings.Contains(string(kept), "present") {
-		t.Errorf("the replaced keys are %q: %v", kept, err)
-	}
+	w.Cluster.NodeVersions = nil
+	w.Run("redis", "import", "cache", file).Want(t, 0, "Imported 1 key into", "Left out 1 key that had expired.", "backup restore replaced --redis cache")
 }
 
 func TestImportLosesNothingInSilence(t *testing.T) {

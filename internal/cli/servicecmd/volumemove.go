@@ -10,7 +10,6 @@ import (
 	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/completion"
 	"devctl/internal/cli/session"
-	"devctl/internal/ops/host"
 	"devctl/internal/ops/volumes"
 )
 
@@ -18,9 +17,8 @@ func newVolumeMoveCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.WithTimeout(&cobra.Command{
 		Use:   "move VOLUME NODE",
 		Short: "Migrate a volume and its services to another node",
-		Long: `Stops the services of a volume, copies it through this machine, and starts them on the other node. Their other
-volumes move too. If the copy fails, they start again where they were. If devctl is killed, they stay stopped until
-you run the command again.`,
+		Long: `Stops the services of a volume, copies it to the other node, and starts them there. Their other volumes move too.
+If the copy fails, they start again where they were. The controllers do this, so it continues if devctl is interrupted.`,
 		Example:           `  devctl volume move data worker-2`,
 		Annotations:       cmdutil.Needs(cmdutil.Controllers),
 		Args:              cmdutil.Exactly("VOLUME", "NODE"),
@@ -32,21 +30,11 @@ you run the command again.`,
 }
 
 func runVolumeMove(ctx context.Context, sess *session.Session, name, node string) error {
-	home, err := host.DataDir(sess.Getenv)
-	if err != nil {
-		return err
-	}
 	return withVolume(ctx, sess, name, func(known volumes.Volumes, v volumes.Volume) error {
 		if v.Node == node {
 			sess.Say("Volume %s is already on %s.", name, node)
 			return nil
 		}
-
-		release, err := sess.Hold(sess.Global.Stack, "volume move")
-		if err != nil {
-			return err
-		}
-		defer release()
 
 		move, err := known.PlanMove(ctx, v, node)
 		if err != nil {
@@ -57,7 +45,9 @@ func runVolumeMove(ctx context.Context, sess *session.Session, name, node string
 			return err
 		}
 
-		if err := move.Run(ctx, home); err != nil {
+		show := sess.Display()
+		defer show.Close()
+		if err := move.Run(ctx, show); err != nil {
 			return err
 		}
 		sess.Say("Moved %s.", what)

@@ -65,6 +65,9 @@ func row(name, text string) string { return fmt.Sprintf("%-9s %s", name, text) }
 // stackRows describes backups, the features in use, the nodes and the endpoint.
 func stackRows(st api.Status, nodes []api.NodeStatus, verbose bool, now time.Time, s output.Style) []string {
 	rows := []string{row("backups", view.BackupText(st, now))}
+	for _, o := range st.Operations {
+		rows = append(rows, row("running", view.OperationText(o, now)))
+	}
 	for _, archive := range view.Archives(st, verbose, now) {
 		rows = append(rows, row("archive", archive))
 	}

@@ -11,7 +11,7 @@ import (
 	"devctl/internal/ops"
 )
 
-// BackupText says how old the latest backup is, and what is in progress.
+// BackupText says how old the latest backup is.
 func BackupText(st api.Status, now time.Time) string {
 	b, text := st.Backups, "none yet"
 	archived := func(s api.PostgresServer) bool { return !s.Deleted && !st.BackupsOfPostgres(s.Name).Off }
@@ -28,15 +28,18 @@ func BackupText(st api.Status, now time.Time) string {
 			text = fmt.Sprintf("none in the new place (the last one is in %s)", last.Place)
 		}
 	}
-	switch {
-	case b.Restore.Running():
-		text += ", restoring one: " + b.Restore.Progress()
-	case b.Backup.Running() && b.Backup.Keys < b.Backup.Of:
-		text += ", taking one: " + b.Backup.Progress()
-	case b.Backup.Running() && b.Backup.Step != "":
-		text += fmt.Sprintf(", taking one for %s (now %s)", Age(now.Sub(b.Backup.Begun)), b.Backup.Step)
-	case b.Backup.Running():
-		text += ", taking one"
+	return text
+}
+
+// OperationText says how far an operation is, and how it ends.
+func OperationText(o api.Operation, now time.Time) string {
+	text := strings.TrimPrefix(o.String(), "the ")
+	if !o.Begun.IsZero() {
+		text += ", for " + Age(now.Sub(o.Begun))
+	}
+	text += ": " + o.Step
+	if o.Next != "" {
+		text += "; " + o.Next
 	}
 	return text
 }

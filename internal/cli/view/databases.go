@@ -13,6 +13,7 @@ import (
 // database is a server of any engine.
 type database struct {
 	name    string
+	kind    api.DropKind
 	service string // its name for `devctl logs`
 	engine  string
 	state   string
@@ -27,15 +28,26 @@ const (
 	databaseDegraded = "degraded"
 	databaseDown     = "down"
 	databaseDeleting = "deleting"
+	databaseClosed   = "closed"
 )
 
 func (st Status) databases() []database {
-	return append(lists.Map(st.Postgres, postgresDatabase), st.otherDatabases()...)
+	var facts api.StackFacts
+	st.Backups.AddTo(&facts)
+
+	all := append(lists.Map(st.Postgres, postgresDatabase), st.otherDatabases()...)
+	for i, db := range all {
+		if db.state == databaseRunning && facts.IsClosed(db.kind.Named(db.name)) {
+			all[i].state = databaseClosed
+		}
+	}
+	return all
 }
 
 func postgresDatabase(server api.PostgresServer) database {
 	db := database{
 		name:    server.Name,
+		kind:    api.DropPostgres,
 		service: server.Service(),
 		engine:  fmt.Sprint("PostgreSQL ", server.Version),
 		state:   databaseRunning,
@@ -70,7 +82,7 @@ func DatabaseGrid(st Status, s output.Style) *output.Grid {
 		switch state {
 		case databaseDown:
 			state = s.Bad(state)
-		case databaseDegraded:
+		case databaseDegraded, databaseClosed:
 			state = s.Warn(state)
 		}
 		g.Row(db.name, db.engine, state, fmt.Sprint(db.port), strings.Join(db.copies, ", "))

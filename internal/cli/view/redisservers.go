@@ -28,7 +28,10 @@ func WithDatabases(ctx context.Context, c session.Cluster, st api.Status) Status
 func (st Status) otherDatabases() []database { return lists.Map(st.RedisServers, st.redisDatabase) }
 
 func (st Status) redisDatabase(server api.RedisServerStatus) database {
-	db := database{name: server.Name, service: server.Service(), engine: server.Engine.Title(), state: databaseRunning, port: server.Port}
+	db := database{
+		name: server.Name, kind: api.DropRedis, service: server.Service(), engine: server.Engine.Title(),
+		state: databaseRunning, port: server.Port,
+	}
 	if server.Node != "" {
 		db.copies = append(db.copies, "primary on "+server.Node)
 	}

@@ -28,17 +28,14 @@ const (
 // Grant gives nodes the rights for operations that are due.
 type Grant func(context.Context, *state.State, []planner.Operation) error
 
-// Admit returns those of the due operations that may run.
+// Admit returns those of the due operations that may run, also together with an error.
 type Admit func(context.Context, *state.State, planner.Observed, []planner.Operation) ([]planner.Operation, error)
 
 // Pass carries out the operations that are due, and updates cluster.
 func Pass(
 	ctx context.Context, term *store.Term, admit Admit, grant Grant, cluster *state.State, observed planner.Observed,
 ) ([]api.Event, error) {
-	due, err := admit(ctx, cluster, observed, planner.Next(cluster.Operations(), cluster.Assignments, observed))
-	if err != nil {
-		return nil, err
-	}
+	due, admitErr := admit(ctx, cluster, observed, planner.Next(cluster.Operations(), cluster.Assignments, observed))
 
 	volumesErr := keepVolumes(ctx, term, cluster, due)
 	grantErr := grant(ctx, cluster, due)
@@ -69,7 +66,7 @@ func Pass(
 	}
 	cluster.Apply(due...)
 
-	return emitted, forgetShared(ctx, term, *cluster)
+	return emitted, errors.Join(admitErr, forgetShared(ctx, term, *cluster))
 }
 
 // firstWrites returns the writes for as many of the first operations as fit into one transaction, and at least one.

@@ -102,23 +102,21 @@ func (s *stack) runs(image string) {
 }
 
 // endBackup ends the requested backup, makes a pass, and returns its name.
-func (s *stack) endBackup(how func(*api.BackupStatus)) (name string) {
+func (s *stack) endBackup(how func(*api.Drop)) (name string) {
 	s.Helper()
 	s.must(kind.Backups.Change(s.Context(), s.guard.Keys(), func(b *api.BackupStatus) {
-		if !b.Backup.Running() {
-			s.Fatal("no backup was requested")
+		if len(b.Drops) != 1 || !b.Drops[0].Running() || !b.Drops[0].Replaced || b.Drops[0].Name != "db" {
+			s.Fatalf("no backup of only the volume was requested: %+v", b.Drops)
 		}
-		name = b.Backup.Backup
-		b.Backup.Ended = time.Now()
-		b.Last = &api.Backup{Name: name}
-		b.Gap = nil
-		how(b)
+		name = b.Drops[0].Begun.Format(time.RFC3339Nano)
+		b.Drops[0].Backup = name
+		how(&b.Drops[0])
 	}))
 	s.pass()
 	return name
 }
 
-func succeeds(*api.BackupStatus) {}
+func succeeds(d *api.Drop) { d.Step = api.DropDone }
 
 func (s *stack) allow(change api.DatabaseChange) {
 	s.must(store.Change(s.Context(), s.guard.Term, discovery.DatabasesKey, func(all *state.Databases) {
@@ -202,13 +200,7 @@ func TestNoNewImageWithoutABackup(t *testing.T) {
 	for name, fail := range map[string]func(s *stack){
 		"it has failed": func(s *stack) {
 			s.deploy(mysql("8.4"))
-			s.endBackup(func(b *api.BackupStatus) { b.Backup.Problem = "the disk is full" })
-		},
-		"it lacks the volume": func(s *stack) {
-			s.deploy(mysql("8.4"))
-			s.endBackup(func(b *api.BackupStatus) {
-				b.Gap = &api.BackupGap{Parts: []api.MissingPart{{Kind: "volume", Name: "db"}}}
-			})
+			s.endBackup(func(d *api.Drop) { d.Step = api.DropFailed })
 		},
 		"the stack has none": func(s *stack) {
 			s.noBackups = true
@@ -236,12 +228,18 @@ func TestNoNewImageWithoutABackup(t *testing.T) {
 	}
 }
 
-func TestAnotherMissingPartDoesNotStopAnUpgrade(t *testing.T) {
+func TestANewImageWaitsForAMove(t *testing.T) {
 	s := newStack(t, mysql("8.0"))
+	setDrops := func(drops ...api.Drop) {
+		s.must(kind.Backups.Change(s.Context(), s.guard.Keys(), func(b *api.BackupStatus) { b.Drops = drops }))
+	}
+	setDrops(api.Drop{DropSubject: api.DropVolume.Named("db"), Action: api.ActivityMove, Step: api.DropPreparing})
 	s.deploy(mysql("8.4"))
-	s.endBackup(func(b *api.BackupStatus) {
-		b.Gap = &api.BackupGap{Parts: []api.MissingPart{{Kind: "volume", Name: "uploads"}}}
-	})
+	s.runs("mysql:8.0")
+
+	setDrops()
+	s.pass()
+	s.endBackup(succeeds)
 	s.runs("mysql:8.4")
 }
 

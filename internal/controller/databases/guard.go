@@ -3,6 +3,7 @@ package databases
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,12 +23,8 @@ import (
 	"devctl/units"
 )
 
-const (
-	// freshFor is how long after its end a backup is good enough for a new image.
-	freshFor = 10 * time.Minute
-	// maxFormer is how many images of a volume are remembered.
-	maxFormer = 2 * history.MaxReleases
-)
+// maxFormer is how many images of a volume are remembered.
+const maxFormer = 2 * history.MaxReleases
 
 // Guard stands between the planner and the assignments.
 type Guard struct {
@@ -37,33 +34,31 @@ type Guard struct {
 }
 
 // Admit returns those of the due operations that may run, and records what they start. It updates cluster.
+// After an error, these are all that start no database.
 func (g Guard) Admit(
 	ctx context.Context, cluster *state.State, observed planner.Observed, due []planner.Operation,
 ) ([]planner.Operation, error) {
 	p := pass{Guard: g, cluster: *cluster, records: state.Databases{}}
 	p.servers = kinds.DatabaseServers(cluster.WithEnvironments().Deployment.Services)
 	maps.Copy(p.records, cluster.Databases)
+	others := lists.Filter(due, func(op planner.Operation) bool { return len(p.startedBy(op)) == 0 })
 	if err := p.refresh(ctx, observed); err != nil {
-		return nil, err
+		return others, err
 	}
 
 	var admitted []planner.Operation
 	for _, op := range due {
 		mayRun, err := p.admit(ctx, op)
 		if err != nil {
-			return nil, err
+			return others, err
 		}
 		if mayRun {
 			admitted = append(admitted, op)
 		}
 	}
 
-	stored, err := p.store(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if !stored { // a user has just allowed something, and the next pass sees that
-		return slices.DeleteFunc(admitted, func(op planner.Operation) bool { return len(p.startedBy(op)) > 0 }), nil
+	if stored, err := p.store(ctx); !stored { // a user may just have allowed something, and the next pass sees that
+		return others, err
 	}
 	cluster.Databases = p.records
 	return admitted, nil
@@ -75,7 +70,6 @@ type pass struct {
 	cluster state.State
 	servers []kinds.DatabaseServer
 	records state.Databases
-	asked   time.Time // when the backup begins that this pass has requested
 }
 
 // refresh brings the records up to date with the volumes and the services.
@@ -232,48 +226,31 @@ func (p *pass) prepare(ctx context.Context, server kinds.DatabaseServer) (backup
 	return backup, ready, err
 }
 
-// awaitBackup requests a backup, and reports whether it has ended with the server's files.
+// awaitBackup lets the leader stop the service and save the files of all its databases, and reports whether that has ended.
+// The old image does not start again in between, because it is no longer deployed.
 func (p *pass) awaitBackup(ctx context.Context, d *state.Database, server kinds.DatabaseServer) (string, bool, error) {
-	status := kind.Backups.In(p.cluster.Values)
-	task := status.Backup
-	isStale := task == nil || !task.Running() && p.Now().Sub(task.Ended) > freshFor
-	if d.Asked.IsZero() || isStale {
-		err := p.requestBackup(ctx)
-		d.Asked = p.asked
-		d.Problem = ""
-		return "", false, err
-	}
-	if task.Running() || task.Begun.Before(d.Asked) {
-		return "", false, nil
+	var volumes []string
+	for _, sibling := range serversOf(p.servers, server.Service.Name) {
+		volumes = append(volumes, volumesOf(p.cluster, sibling)...)
 	}
 
-	const retry = "Correct that, and deploy again"
-	volumes := volumesOf(p.cluster, server)
-	isMissing := func(part api.MissingPart) bool { return part.Kind == "volume" && slices.Contains(volumes, part.Name) }
+	save, found := lists.Find(kind.Backups.In(p.cluster.Values).Drops, func(drop api.Drop) bool {
+		return drop.Does() == api.ActivitySave && drop.Name == volumes[0] && drop.Begun.Equal(d.Asked)
+	})
 	switch {
-	case task.Problem != "":
-		d.Problem = unsaved(*d, server, task.Problem, retry)
-	case slices.ContainsFunc(status.Missing(), isMissing):
-		d.Problem = unsaved(*d, server, task.Missing, retry)
-	case status.Last == nil || status.Last.Name != task.Backup: // the stack has no data
-		return "", true, nil
-	default:
-		return task.Backup, true, nil
+	case !found:
+		save, err := kinds.StartSave(ctx, p.Keys(), volumes, p.Now())
+		if errors.As(err, new(*api.Error)) { // it waits for the other operation
+			return "", false, nil
+		} else if err != nil {
+			return "", false, fmt.Errorf("request a backup before a database's new image: %w", err)
+		}
+		d.Asked = save.Begun
+		d.Problem = ""
+	case save.Step == api.DropFailed:
+		d.Problem = unsaved(*d, server, save.Problem, "Correct that, and deploy again")
 	}
-	return "", false, nil
-}
-
-// requestBackup requests one for all servers of this pass.
-func (p *pass) requestBackup(ctx context.Context) error {
-	if !p.asked.IsZero() {
-		return nil
-	}
-	task, err := kinds.RequestBackup(ctx, p.Keys(), p.Now())
-	if err != nil {
-		return fmt.Errorf("request a backup before a database's new image: %w", err)
-	}
-	p.asked = task.Begun
-	return nil
+	return save.Backup, save.Step == api.DropDone, nil
 }
 
 // unsaved explains why a new image does not start, and how to continue.

@@ -66,7 +66,7 @@ func (h API) noteCheckout(r *http.Request, s state.State, next api.Deployment) e
 		now.Commit = sent
 	}
 	if sent := api.CheckoutIn(r.URL.Query()); sent != nil {
-		now.Checkout = history.Deployed(*sent, callerOf(r), s.Own(next.Services))
+		now.Checkout = history.Deployed(*sent, kind.Caller(r), s.Own(next.Services))
 	}
 	if reflect.DeepEqual(now, last) {
 		return nil

@@ -14,6 +14,7 @@ import (
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/kinds"
+	"devctl/internal/kinds/kind"
 	"devctl/internal/planner"
 )
 
@@ -64,7 +65,7 @@ func (h API) assignedFor(r *http.Request) (api.Assigned, error) {
 	if err != nil {
 		return out, err
 	}
-	if out.Checkout, err = history.Running(r.Context(), h.Store, s, callerOf(r)); err != nil {
+	if out.Checkout, err = history.Running(r.Context(), h.Store, s, kind.Caller(r)); err != nil {
 		return out, h.Unavailable(r.Context(), err)
 	}
 	return out, nil

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"devctl/api"
 	"devctl/internal/base/lists"
 	"devctl/internal/controller/history"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
+	"devctl/internal/kinds/kind"
 )
 
 // intent is what a request means beyond its deployment.
@@ -24,16 +24,9 @@ type intent struct {
 func intentOf(r *http.Request, s state.State, next api.Deployment) intent {
 	user, _ := server.SenderOf(r)
 	return intent{
-		source:  api.Source{User: user, Caller: callerOf(r), Commit: api.CommitIn(r.URL.Query())},
+		source:  api.Source{User: user, Caller: kind.Caller(r), Commit: api.CommitIn(r.URL.Query())},
 		skipped: s.StillSkipped(next.Services),
 	}
-}
-
-// callerOf returns who the client says it is, such as "alice on laptop".
-func callerOf(r *http.Request) string {
-	_, caller := server.SenderOf(r)
-	caller, _, _ = strings.Cut(caller, ", ") // its command follows
-	return caller
 }
 
 // among returns the services that the request is about.

@@ -120,10 +120,25 @@ func (s State) Prepares(a api.Assignment) bool {
 	return isNew || boots && s.Upgrades(a.Service)
 }
 
-// Restores reports whether a restore keeps clients away from some data.
+// Restores reports whether an operation keeps clients away from data that they get back.
 func (s State) Restores() bool {
 	backups := kind.Backups.In(s.Values)
 	return backups.Restore.Running() || slices.ContainsFunc(backups.Drops, func(d api.Drop) bool { return d.Restore && d.Closes() })
+}
+
+// Suspended returns the services that an operation on one of their volumes keeps stopped.
+func (s State) Suspended() (names []string) {
+	facts := kind.Complete(api.StackFacts{}, s.Values)
+	if s.Deployment == nil || len(facts.Closed) == 0 {
+		return nil
+	}
+
+	for _, one := range api.VolumeUsers(s.WithEnvironments().Deployment.Services) {
+		if slices.ContainsFunc(one.Volumes, func(v api.Volume) bool { return facts.ClosesVolume(v.Name) }) {
+			names = append(names, one.Name)
+		}
+	}
+	return names
 }
 
 // Upgrades reports whether a service has started a new image on the files of a database, and has not worked since.

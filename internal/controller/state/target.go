@@ -183,6 +183,7 @@ func (s State) Observed() planner.Observed {
 		o.Live[n.Name] = true
 	}
 	o.Pinned = judged.Pinned
+	o.Suspended = s.Suspended()
 	o.Lost = s.lost()
 	o.Owners = s.Owners()
 	if holders := s.Holders(); len(holders) == 1 {

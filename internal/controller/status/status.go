@@ -59,7 +59,7 @@ func Of(cluster state.State, stack string, now time.Time) api.Status {
 	// A machine that is back sends heartbeats before all of its units are active.
 	ofUnits := slices.Concat(unitConditions(cluster, now), withoutFirstProxy(cluster, judged.Conditions))
 	notRunning := ofUnits.Blocking()
-	found = slices.Concat(found, unserved(status.Services), stopped(status.Services), ofUnits)
+	found = slices.Concat(found, unserved(cluster, status.Services), stopped(cluster, status.Services), ofUnits)
 
 	ops := cluster.Operations()
 	addProgress(status.Services, cluster, ops)
@@ -257,9 +257,9 @@ func closedPorts(service api.Service, closed []string) (own []string) {
 }
 
 // stopped names the services that a user has stopped, because their clients get no answer either.
-func stopped(services []api.ServiceStatus) (out api.Conditions) {
+func stopped(cluster state.State, services []api.ServiceStatus) (out api.Conditions) {
 	for _, s := range services {
-		if s.Stopped {
+		if s.Stopped && !cluster.Closed() { // a closed stack refuses to start it
 			c := api.CodeServiceStopped.Of(s.Name, "service %s is stopped", s.Name)
 			out = append(out, c.WithNext("`devctl service start %s` starts it", s.Name))
 		}

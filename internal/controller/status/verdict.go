@@ -18,6 +18,7 @@ func WithVerdict(st api.Status, s state.State, now time.Time, others api.Conditi
 	if s.Deployment != nil {
 		more = slices.Concat(more, changeNotes(s), volumeProblems(s), taskProblems(s, st.Services, now), snapshotProblems(s))
 		ofKinds := s.ForKeepers(now)
+		st.Operations = kinds.Operations(ofKinds)
 		more = slices.Concat(more, databases.Conditions(s), kinds.LastCopies(ofKinds, s.Facts(), st), kinds.Conditions(ofKinds))
 	}
 	st.Add(withOwners(s, more)...)
@@ -43,12 +44,14 @@ func withOwners(s state.State, all api.Conditions) api.Conditions {
 }
 
 // unserved names the services that should run, and have no ready instance. If one is new, no visitor has lost anything.
-func unserved(services []api.ServiceStatus) (out api.Conditions) {
+func unserved(cluster state.State, services []api.ServiceStatus) (out api.Conditions) {
 	for _, s := range services {
 		switch {
 		case s.Ready > 0:
 		case s.Starting:
 			out = append(out, api.CodeServiceStarting.Of(s.Name, "service %s is starting, and has no ready instance yet", s.Name))
+		case s.Instances > 0 && slices.Contains(cluster.Suspended(), s.Name):
+			out = append(out, api.CodeServiceDown.Of(s.Name, "service %s is down while its volume is saved or moved", s.Name))
 		case s.Instances > 0:
 			down := api.CodeServiceDown.Of(s.Name, "service %s is down: it has no ready instance", s.Name)
 			out = append(out, down.WithNext("see why: devctl logs %s", s.Name))

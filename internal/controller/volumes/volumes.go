@@ -1,4 +1,4 @@
-// Package volumes lets users create and move the locations of volumes. It never touches their data.
+// Package volumes lets users create and move the locations of volumes. Only the leader touches their data.
 package volumes
 
 import (
@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -32,6 +33,7 @@ func (h API) Routes() []kind.Route {
 	return []kind.Route{
 		{Method: http.MethodPut, Path: api.PathVolume, Role: api.Admin, Changes: kinds.ChangedVolume, Handle: server.WithState(h, h.putVolume)},
 		{Method: http.MethodPut, Path: api.PathVolumeMove, Role: api.Admin, Changes: kinds.MovedVolumes, Handle: server.WithState(h, h.putMove)},
+		{Method: http.MethodPost, Path: api.PathVolumeMove, Role: api.Admin, Changes: kinds.MovedVolumes, Handle: server.WithState(h, h.postMove)},
 	}
 }
 
@@ -85,6 +87,30 @@ func (h API) storeVolume(ctx context.Context, s state.State, req api.VolumeReque
 	return err
 }
 
+// postMove lets the leader move volumes.
+func (h API) postMove(w http.ResponseWriter, r *http.Request, req api.MoveRequest, s state.State) error {
+	if len(req.Names) == 0 || req.From == req.To {
+		return kind.Refuse(http.StatusBadRequest, "", "a move needs volumes and two nodes")
+	}
+	if err := checkMove(s, req); err != nil {
+		return &api.Error{Status: http.StatusConflict, Message: err.Error()}
+	}
+
+	now := s.ForKeepers(s.Now(h.Self.Name, time.Now()))
+	if err := kinds.CheckNoTurn(now, req.From, req.To); err != nil {
+		return err
+	}
+	drop, err := kinds.StartMove(r.Context(), h.Keys(), req, kind.Caller(r), now.Time)
+	if errors.As(err, new(*api.Error)) {
+		return err
+	} else if err != nil {
+		return h.Unavailable(r.Context(), err)
+	}
+
+	h.Record(r, "move of volume %s to %s requested", strings.Join(req.Names, ", "), req.To)
+	return server.Reply(w, drop)
+}
+
 // putMove stores that volumes were copied to another node, or that lost ones were restored on their node's new disk.
 func (h API) putMove(w http.ResponseWriter, r *http.Request, req api.MoveRequest, s state.State) error {
 	lost := slices.ContainsFunc(req.Names, func(name string) bool { return isLost(s, name) })
@@ -93,6 +119,9 @@ func (h API) putMove(w http.ResponseWriter, r *http.Request, req api.MoveRequest
 			return &api.Error{Status: http.StatusConflict, Message: err.Error()}
 		}
 		if !req.Check {
+			if s.Facts().ClosesVolume(req.Names...) {
+				return kind.Refuse(http.StatusConflict, "`devctl status` lists it.", "another operation has closed the volumes")
+			}
 			if err := h.storeMove(r.Context(), s, req); err != nil {
 				return h.Unavailable(r.Context(), err)
 			}

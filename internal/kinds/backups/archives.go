@@ -96,7 +96,10 @@ func (k keeper) postArchive(w http.ResponseWriter, r *http.Request) error {
 			return k.Unavailable(ctx, err)
 		}
 		part := backup.ArchivePart.Named(a.Name)
-		file, err = backup.OpenChecked(ctx, k.Backups(s.Deployment), query.Get("backup"), part, k.BackupKeys(ctx))
+		open, err := backup.CheckStored(ctx, k.Backups(s.Deployment), query.Get("backup"), part, k.BackupKeys(ctx))
+		if err == nil {
+			file, err = open(0)
+		}
 		if err != nil {
 			return err
 		}

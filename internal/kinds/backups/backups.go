@@ -1,19 +1,18 @@
-// Package backups is the coordinator of a stack's backups. It decides when one is due, lets each source add its parts,
-// and keeps track of the parts that fail. It knows no product.
+// Package backups conducts the long operations on a stack's data: backups, their verification, and the drops, which close
+// data to delete, replace or move it. One runner on the leader runs all of them. It knows no product.
 package backups
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
-	"devctl/internal/base/wake"
 	"devctl/internal/kinds/kind"
 )
 
@@ -29,15 +28,12 @@ func (all Sources) Kind() kind.Kind {
 // keeper answers the requests to one controller.
 type keeper struct {
 	kind.Controller
-	sources   Sources
-	due       wake.Signal
-	verifyDue wake.Signal
-	dropDue   wake.Signal
-	reopenDue wake.Signal
+	sources Sources
+	jobs    chan []job // those of the leader's latest pass
 }
 
 func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
-	k := keeper{c, all, wake.New(), wake.New(), wake.New(), wake.New()}
+	k := keeper{c, all, make(chan []job, 1)}
 	routes := []kind.Route{
 		{Method: http.MethodPost, Path: api.PathBackup, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postBackup)},
 		{Method: http.MethodPost, Path: api.PathBackupFull, Role: api.Admin, Changes: kind.NoData, Handle: k.WithState(k.postBackup)},
@@ -65,35 +61,24 @@ func (all Sources) newKeeper(c kind.Controller) kind.Keeper {
 	}
 }
 
-// pass wakes the loops if something is due.
-func (k keeper) pass(_ context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
+// pass ends the drops that are overdue, and tells the runner what to run.
+func (k keeper) pass(ctx context.Context, l kind.Leader, s kind.State) ([]api.Event, error) {
 	now := k.sources.stateOf(s)
-	if slices.ContainsFunc(now.backups.Drops, needsLeader(l.Now())) {
-		k.dropDue.Send()
+	if endOverdue(&api.BackupStatus{Drops: slices.Clone(now.backups.Drops)}, l.Now()) {
+		return nil, Note(ctx, l.Store, func(b *api.BackupStatus) { endOverdue(b, l.Now()) })
 	}
-	if slices.ContainsFunc(now.backups.Drops, isReopening) {
-		k.reopenDue.Send()
+
+	select {
+	case <-k.jobs:
+	default:
 	}
-	if l.Backups(s.Deployment) == nil {
-		return nil, nil
-	}
-	if now.next(l.Now()) != nothing {
-		k.due.Send()
-	}
-	if now.backups.Verify.Running() || now.verifyIsDue(l.Now()) {
-		k.verifyDue.Send()
-	}
+	k.jobs <- now.jobs(l.Now(), l.Backups(s.Deployment) != nil)
 	return nil, nil
 }
 
 func (k keeper) work(ctx context.Context, elected kind.Leader) error {
-	l := &leader{Leader: elected, sources: k.sources}
-	var others sync.WaitGroup // they take hours, in which backups continue
-	defer others.Wait()
-	others.Go(func() { _ = Work(ctx, k.verifyDue, l.Log, l.verifyStep) }) // all return the cause
-	others.Go(func() { _ = Work(ctx, k.dropDue, l.Log, l.dropStep) })
-	others.Go(func() { _ = Work(ctx, k.reopenDue, l.Log, l.reopenStep) })
-	return Work(ctx, k.due, l.Log, l.step)
+	r := runner{leader: &leader{Leader: elected, sources: k.sources}, running: map[string]runningJob{}, ended: make(chan string)}
+	return r.run(ctx, k.jobs)
 }
 
 // postBackup creates a task for the leader to take a backup. It responds with the task. It replaces an older task that
@@ -139,9 +124,11 @@ func (k keeper) postCancel(w http.ResponseWriter, r *http.Request, s kind.State)
 			b.Cancelled = b.Backup.Backup
 			b.Backup.Ended = s.Time
 			b.Backup.Problem = errCancelled.Error()
+			b.Backup.Step = ""
+			b.BackupProblem = fmt.Sprintf("backup %s failed: %s", b.Backup.Backup, errCancelled)
 			task = *b.Backup
 		case !reopens:
-			return kind.Refuse(http.StatusConflict, "`devctl status` shows the last one.", "no backup is running")
+			return kind.Refuse(http.StatusConflict, "`devctl status` shows the last one.", "no backup and no other operation is running")
 		}
 		return nil
 	})

@@ -3,10 +3,8 @@ package backups
 import (
 	"context"
 	"errors"
-	"io"
-	"log/slog"
-	"net/http"
-	"net/http/httptest"
+	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -15,220 +13,278 @@ import (
 	"time"
 
 	"devctl/api"
-	"devctl/internal/backup"
-	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 )
 
-var cache = api.DropRedis.Named("cache")
-
-// emptyRedis is the data file of a Redis without keys.
-const emptyRedis = "REDIS0010\xff\xa9\xfd7\xfe\x89\xa7~\xeb"
-
-// dropStack is a leader with one server, whose steps it records.
-type dropStack struct {
-	kind.Controller
-	dir backup.Dir
-
-	mu       sync.Mutex
-	stored   map[string][]byte
-	silent   bool  // its worker does not respond
-	saveFail error // why the server cannot be saved
-	did      []string
+// operation is a request, with the steps at which it can be disturbed.
+type operation struct {
+	start func(caller) error
+	steps []api.DropStep
 }
 
-// startDropStack needs a bubble of synctest.
-func startDropStack(t *testing.T) *dropStack {
-	s := &dropStack{dir: backup.Dir(t.TempDir()), stored: map[string][]byte{}}
-	s.Controller = kind.Controller{
-		Log: slog.New(slog.DiscardHandler), Look: s.look, Store: s.store,
-		Secret:       func(context.Context, string) (string, error) { return "secret", nil },
-		CreateSecret: func(context.Context, string) error { return nil },
-		List:         func(context.Context, string) (map[string][]byte, error) { return nil, nil },
-		Backups:      func(*api.Deployment) backup.Place { return s.dir },
-		Record:       func(*http.Request, string, ...any) {},
-	}
+var (
+	restoreCache = Replacement{DropSubject: cache, From: "earlier"}
+	importCache  = Replacement{DropSubject: cache, NoBackup: true}
 
-	keeper := Sources{s.source()}.newKeeper(s.Controller)
-	elected := kind.Leader{Controller: s.Controller, Now: time.Now}
-	go func() { _ = keeper.Work(t.Context(), elected) }()
-	go func() {
-		for range backoff.Ticks(t.Context(), time.Second) {
-			now, _ := s.look(t.Context())
-			_, _ = keeper.Pass(t.Context(), elected, now)
-		}
-	}()
-	return s
-}
+	saves = []api.DropStep{api.DropWaiting, api.DropClosing, api.DropSaving}
 
-func (s *dropStack) source() kind.BackupSource {
-	save := func(ctx context.Context, _ kind.Controller, d *backup.Draft, name string) error {
-		s.note("save")
-		file, err := d.WriteEncrypted(ctx, func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(emptyRedis)), s.saveFail })
-		if err != nil {
-			return Final(err)
-		}
-		file.Keys = 1
-		file.Empty = false
-		d.Servers = append(d.Servers, backup.Server{SavedServer: api.SavedServer{Name: name}, File: file})
-		return nil
-	}
-
-	return kind.BackupSource{
-		Save: func(ctx context.Context, c kind.Controller, d *backup.Draft) error {
-			return save(ctx, c, d, cache.Name)
+	operations = map[string]operation{
+		"a backup":   {func(c caller) error { return c.post(api.PathBackup) }, []api.DropStep{"copying"}},
+		"a deletion": {func(c caller) error { return c.deleteServer("") }, append(saves, api.DropDeleting)},
+		"a destroy":  {func(c caller) error { return c.post(api.PathDrops + "?kind=stack") }, append(saves, "closed")},
+		"a restore":  {func(c caller) error { return c.replace(restoreCache) }, append(saves, api.DropRestoring)},
+		"a save":     {func(c caller) error { return c.startOnVolume(api.ActivitySave) }, saves},
+		"an import without a backup": {
+			func(c caller) error { return c.replace(importCache) },
+			[]api.DropStep{api.DropClosing, api.DropRestoring},
 		},
-		Drops: kind.Dropper{
-			Kind: cache.Kind, SaveOnly: save,
-			Stop: func(context.Context, kind.Controller, kind.State, api.StackFacts) error { return s.note("stop") },
-			Resume: func(context.Context, kind.Controller, kind.State, func(api.DropSubject) bool) error {
-				return s.note("resume")
-			},
-			Delete: func(context.Context, kind.Leader, api.Drop) error { return s.note("delete") },
+		"a move": {
+			func(c caller) error { return c.startOnVolume(api.ActivityMove) },
+			[]api.DropStep{api.DropPreparing, api.DropClosing, api.DropCopying, api.DropSwitching, "cleaning up"},
 		},
+		"a restore of other data": {start: func(c caller) error { return c.replace(Replacement{DropSubject: queue, From: "earlier"}) }},
+		"a verification":          {start: func(c caller) error { return c.post(api.PathBackupVerify) }},
+	}
+)
+
+// TestEachOperationSurvivesEachDisturbance disturbs each step of each operation in each way.
+func TestEachOperationSurvivesEachDisturbance(t *testing.T) {
+	t.Parallel()
+	disturbances := []string{"a cancel", "its command dies", "its controller is cut off", "another leader"}
+	for name := range operations {
+		disturbances = append(disturbances, name)
+	}
+
+	for name, first := range operations {
+		for _, step := range first.steps {
+			for seed, disturbance := range slices.Sorted(slices.Values(disturbances)) {
+				t.Run(fmt.Sprintf("%s/%s/%s", name, step, disturbance), func(t *testing.T) {
+					t.Parallel()
+					delay := time.Duration(rand.New(rand.NewPCG(uint64(seed), uint64(len(name)))).Int64N(int64(slowly)))
+					synctest.Test(t, func(t *testing.T) { disturb(newWorld(t), first, step, delay, disturbance) })
+				})
+			}
+		}
 	}
 }
 
-func (s *dropStack) note(step string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.did = slices.Compact(append(s.did, step))
-	return nil
-}
+func disturb(w *world, first operation, step api.DropStep, delay time.Duration, disturbance string) {
+	w.must(w.caller().post(api.PathBackup))
+	w.settle()
+	time.Sleep(time.Millisecond) // between two passes of the leader
 
-func (s *dropStack) setSilent(silent bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.silent = silent
-}
-
-func (s *dropStack) store(_ context.Context, key string, change func([]byte) ([]byte, error)) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	text, err := change(s.stored[key])
-	if err == nil {
-		s.stored[key] = text
+	command, kill := context.WithCancel(w.Context())
+	defer kill()
+	connected, cutOff := context.WithCancel(w.Context())
+	defer cutOff()
+	var requests sync.WaitGroup
+	requests.Go(func() { _ = first.start(caller{w, command, w.controller(connected)}) })
+	if step == api.DropWaiting { // which is short
+		synctest.Wait()
+	} else {
+		w.await(step)
+		time.Sleep(delay)
 	}
-	return err
+
+	// A refusal is as good as a success.
+	switch disturbance {
+	case "a cancel":
+		_ = w.caller().post(api.PathBackupCancel)
+	case "its command dies":
+		kill()
+	case "its controller is cut off":
+		cutOff()
+	case "another leader":
+		w.elect()
+	default:
+		_ = operations[disturbance].start(w.caller())
+	}
+	requests.Wait()
+	w.settle()
+	w.checkWrites()
+
+	w.followConditions()
+	w.checkWrites()
+	w.checkOpen()
 }
 
-func (s *dropStack) look(context.Context) (kind.State, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	worker := api.Identity{Name: "worker-1", Role: api.RoleWorker}
-	d := &api.Deployment{Nodes: []api.Identity{worker}}
-	now := kind.State{
-		Time: time.Now(), Deployment: d, Values: kind.Values{},
-		Target:  func() api.Target { return d.With(api.StackFacts{}) },
-		Pending: func() []api.Assignment { return nil },
+func (w *world) must(err error) {
+	w.Helper()
+	if err != nil {
+		w.Fatal(err)
 	}
-	if !s.silent {
-		now.Nodes = kind.Nodes{{Identity: worker}}
-	}
-	return now, kind.Backups.Decode(now.Values, s.stored[kind.Backups.String()])
 }
 
-func (s *dropStack) delete(t *testing.T, query string) error {
-	now, _ := s.look(t.Context())
-	r := httptest.NewRequest(http.MethodDelete, "/"+query, nil)
-	return Delete(s.Controller, httptest.NewRecorder(), r, now, Deletion{DropSubject: cache})
+// await waits until an operation is at a step.
+func (w *world) await(step api.DropStep) {
+	w.Helper()
+	isAt := func(o api.Operation) bool { return o.Step == string(step) }
+	for end := time.Now().Add(5 * time.Minute); !slices.ContainsFunc(w.status().Operations(), isAt); {
+		if time.Sleep(50 * time.Millisecond); time.Now().After(end) {
+			w.Fatalf("no operation has reached the step %s: %+v", step, w.status().Drops)
+		}
+	}
 }
 
-// want lets the leader finish, and compares its steps. It returns the status.
-func (s *dropStack) want(t *testing.T, steps string) api.BackupStatus {
-	t.Helper()
-	synctest.Sleep(10 * time.Minute)
-	now, _ := s.look(t.Context())
-	b := kind.Backups.In(now.Values)
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if got := strings.Join(s.did, " "); got != steps || slices.ContainsFunc(b.Drops, api.Drop.Closes) {
-		t.Errorf("the steps are %q, want %q; the drops are %+v", got, steps, b.Drops)
+// followConditions runs the commands that the status names for what stays closed.
+func (w *world) followConditions() {
+	w.Helper()
+	for _, c := range dropConditions(w.status().Drops) {
+		switch {
+		case strings.Contains(c.Next, "`devctl redis import cache SOURCE` finishes it"):
+			w.must(w.caller().replace(Replacement{DropSubject: cache}))
+		case strings.Contains(c.Next, "`devctl backup cancel` starts them again"):
+			w.must(w.caller().post(api.PathBackupCancel))
+		default:
+			w.Errorf("no command ends this: %s", c)
+		}
 	}
-	s.did = nil
-	return b
+	w.settle()
+}
+
+func inWorld(t *testing.T, test func(*world)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { test(newWorld(t)) })
+}
+
+func (w *world) refuses(err error, want string) {
+	w.Helper()
+	if !strings.Contains(fmt.Sprint(err), want) {
+		w.Errorf("got %v, want %q", err, want)
+	}
+}
+
+func (w *world) firstOf(server api.DropSubject) (value string) {
+	w.locking(func() { value = w.data[server]["first"] })
+	return value
 }
 
 func TestASilentNodeStopsADeletion(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := startDropStack(t)
-		s.setSilent(true)
-		if err := s.delete(t, ""); err == nil || !strings.Contains(err.Error(), "worker-1 does not respond") {
-			t.Errorf("the request gets %v", err)
-		}
-		s.want(t, "")
+	inWorld(t, func(w *world) {
+		setSilent := func(silent bool) { w.locking(func() { w.silent = silent }) }
+		setSilent(true)
+		w.refuses(w.caller().deleteServer(""), "worker-1 does not respond")
 
-		s.setSilent(false)
-		if err := s.delete(t, ""); err != nil {
-			t.Fatal(err)
-		}
-		s.setSilent(true)
-		if b := s.want(t, "resume"); !strings.Contains(b.Drops[0].Problem, "worker-1 does not respond") {
-			t.Errorf("after the request, the drop is %+v", b.Drops)
-		}
+		setSilent(false)
+		w.must(w.caller().deleteServer(""))
+		setSilent(true)
+		w.settle()
+		w.refuses(errors.New(w.status().Drops[0].Problem), "stop its clients: worker-1 does not respond")
+		w.checkOpen()
 
-		if err := s.delete(t, "?backup=false"); err != nil {
-			t.Fatal(err)
+		w.must(w.caller().deleteServer("?backup=false"))
+		if w.settle(); w.firstOf(cache) != "" {
+			w.Error("the server stays after a deletion without a backup")
 		}
-		s.want(t, "delete")
+	})
+}
 
-		s.setSilent(false)
-		if err := s.delete(t, ""); err != nil {
-			t.Fatal(err)
-		}
-		s.want(t, "stop save delete")
+func TestNoDeletionWaitsForARecovery(t *testing.T) {
+	inWorld(t, func(w *world) {
+		now := w.now()
+		now.Deployment.Backups.Recovering = "earlier"
+		w.refuses(checkSavable(w.caller().Controller, now, api.Drop{DropSubject: cache}), "still waits for the data")
 	})
 }
 
 func TestARestoreSavesWhatItReplaces(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := startDropStack(t)
-		s.setSilent(true) // it must not keep a user from repairing the stack
-		err := Replace(t.Context(), s.Controller, cache, func(ctx context.Context) error {
-			err := backoff.Sleep(ctx, 5*holdTime)
-			if now, _ := s.look(ctx); !now.Stored().IsClosed(cache) {
-				t.Error("the server has opened during the restore")
+	inWorld(t, func(w *world) {
+		w.locking(func() { w.silent = true }) // it must not keep a user from repairing the stack
+		var restore sync.WaitGroup
+		restore.Go(func() {
+			if err := w.caller().replace(restoreCache); err != nil {
+				w.Error(err)
 			}
-			if s.delete(t, "?backup=false") == nil {
-				t.Error("the server can be deleted during the restore")
-			}
-			return errors.Join(err, s.note("overwrite"))
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		w.await(api.DropRestoring)
+		w.refuses(w.caller().deleteServer("?backup=false"), "the restore of Redis server cache has not ended")
+		restore.Wait()
 
-		b := s.want(t, "stop save overwrite resume")
-		saved, err := s.dir.Find(t.Context(), b.Drops[0].Backup)
-		if err != nil || !saved.Replaced || b.Last != nil {
-			t.Errorf("the backup is %+v (%v), and the latest one is %+v", saved, err, b.Last)
+		b := w.status()
+		saved, err := w.dir.Find(w.Context(), b.Drops[0].Backup)
+		if err != nil || !saved.Replaced || b.Last != nil || w.firstOf(cache) == "old" {
+			w.Errorf("the backup is %+v (%v), and the latest one is %+v", saved, err, b.Last)
 		}
+		w.checkOpen()
 	})
 }
 
 func TestARestoreKeepsWhatItCannotSave(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := startDropStack(t)
-		s.saveFail = errors.New("no space left")
-		err := Replace(t.Context(), s.Controller, cache, func(context.Context) error { return s.note("overwrite") })
-		if err == nil || !strings.Contains(err.Error(), "no space left") {
-			t.Errorf("the restore gets %v", err)
+	inWorld(t, func(w *world) {
+		w.locking(func() { w.saveFail = errors.New("no space left") })
+		w.refuses(w.caller().replace(restoreCache), "nothing was replaced, because Redis server cache cannot be backed up first")
+		if w.settle(); w.firstOf(cache) != "old" {
+			w.Error("it has replaced the keys")
 		}
-		s.want(t, "stop save resume")
+		w.checkOpen()
 	})
 }
 
-func TestAnAbandonedRestoreOpensItsServer(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := startDropStack(t)
-		if _, err := beginRestore(t.Context(), s.Controller, cache); err != nil {
-			t.Fatal(err)
+func TestHalfReplacedDataStaysClosedUntilItIsBack(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.locking(func() { w.undoFail = errors.New("the bucket is away") })
+		interrupted := w.caller()
+		var stop context.CancelFunc
+		interrupted.ctx, stop = context.WithTimeout(w.Context(), holdTime)
+		defer stop()
+		w.refuses(interrupted.replace(restoreCache), "has stopped")
+		w.await(api.DropInterrupted)
+
+		w.must(w.caller().post(api.PathBackup))
+		w.settle()
+		if b := w.status(); len(b.Missing()) != 1 || dropConditions(b.Drops)[0].Severity != api.SeverityDown {
+			w.Errorf("the backup lacks %+v, and the conditions are %+v", b.Missing(), dropConditions(b.Drops))
 		}
-		s.want(t, "stop save resume")
+
+		w.must(w.caller().post(api.PathBackup))
+		w.must(w.caller().post(api.PathBackupCancel)) // it only ends that backup
+		w.locking(func() { w.undoFail = nil })
+		if time.Sleep(holdTime); w.firstOf(cache) != "old" {
+			w.Error("the keys are not back")
+		}
+		w.checkWrites()
+		w.checkOpen()
+	})
+}
+
+func TestFilesOfSeveralRequestsShareOneDrop(t *testing.T) {
+	inWorld(t, func(w *world) {
+		send := func(key string, continues, more bool) error {
+			what := Replacement{DropSubject: cache, From: "earlier", Continues: continues, More: more}
+			return Replace(w.Context(), w.caller().Controller, what, func(ctx context.Context) error {
+				return w.work(ctx, func() { w.data[cache][key] = "new" })
+			})
+		}
+
+		w.must(send("first", false, true))
+		w.settle() // its command has died
+		w.refuses(send("last", true, false), "has been interrupted")
+		if w.firstOf(cache) != "old" {
+			w.Error("the first file stays")
+		}
+
+		w.must(send("first", false, true))
+		w.must(send("last", true, false))
+		w.checkWrites()
+		w.checkOpen()
+	})
+}
+
+func TestADropOfTheLastReleaseEnds(t *testing.T) {
+	inWorld(t, func(w *world) {
+		const stored = `{"drops": [
+			{"kind": "redis", "name": "cache", "begun": "2000-01-01T00:00:00Z", "step": "saving"},
+			{"kind": "redis", "name": "queue", "begun": "2000-01-01T00:00:00Z", "step": "restoring", "restore": true,
+			 "replaced": true, "expires": "2000-01-01T00:01:00Z"}]}`
+		w.must(w.caller().Store.Put(w.Context(), kind.Backups.String(), []byte(stored)))
+		if got := w.status().Operations(); len(got) != 2 || got[0].Action != api.ActivityDeletion || got[1].Action != api.ActivityRestore {
+			w.Errorf("the operations are %+v", got)
+		}
+
+		if w.settle(); w.firstOf(cache) != "" {
+			w.Error("the deletion has not ended")
+		}
+		w.checkWrites()
+		w.checkOpen()
 	})
 }

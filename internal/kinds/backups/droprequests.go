@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -9,7 +10,6 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
-	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
 )
 
@@ -34,15 +34,15 @@ func SkipsBackup(r *http.Request) bool { return r.URL.Query().Get("backup") == "
 // Delete answers a request to delete a server or a volume. It leaves that to the leader, which saves the data first,
 // unless there is none or the request says so.
 func Delete(c kind.Controller, w http.ResponseWriter, r *http.Request, s kind.State, what Deletion) error {
-	drop := api.Drop{DropSubject: what.DropSubject, Created: what.Created, Replaced: what.Replaced, Step: api.DropClosing}
-	if !what.Worthless && !SkipsBackup(r) {
-		return begin(c, w, r, s, drop)
-	}
-	if what.Now == nil {
-		drop.Step = api.DropDeleting
-		return begin(c, w, r, s, drop)
+	drop := api.Drop{DropSubject: what.DropSubject, Created: what.Created, Replaced: what.Replaced}
+	drop.NoBackup = what.Worthless || SkipsBackup(r)
+	if !drop.NoBackup || what.Now == nil {
+		return Begin(c, w, r, s, drop)
 	}
 
+	if _, _, err := admit(kind.Backups.In(s.Values).Drops, drop); err != nil {
+		return err
+	}
 	if err := what.Now(); err != nil {
 		return err
 	}
@@ -66,49 +66,92 @@ func (k keeper) postDrop(w http.ResponseWriter, r *http.Request, s kind.State) e
 	if s.Deployment == nil {
 		return kind.Refuse(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
 	}
-	if err := kind.CheckRecovered(s.Deployment); err != nil {
-		return err
-	}
 
-	drop := api.Drop{DropSubject: api.WholeStack, Full: r.URL.Query().Get("full") == "true", Step: api.DropClosing}
+	drop := api.Drop{DropSubject: api.WholeStack, Full: r.URL.Query().Get("full") == "true"}
 	b := kind.Backups.In(s.Values)
 	drop.Unused = s.NeverWorked && b.Last == nil && b.Imported.IsZero()
-	return begin(k.Controller, w, r, s, drop)
+	return Begin(k.Controller, w, r, s, drop)
 }
 
-// begin stores a drop for the leader. It responds with the one that is running, because clients repeat requests.
-func begin(c kind.Controller, w http.ResponseWriter, r *http.Request, s kind.State, drop api.Drop) error {
-	saves := drop.Step == api.DropClosing
-	if saves && c.Backups(s.Deployment) == nil {
-		return backup.ErrNoPlace
-	}
-	if saves {
-		if err := checkResponding(s, drop); err != nil { // the leader would first interrupt the clients
-			return &api.Error{Status: http.StatusFailedDependency, Message: err.Error()}
+// Begin answers a request for a drop that the leader does alone.
+func Begin(c kind.Controller, w http.ResponseWriter, r *http.Request, s kind.State, drop api.Drop) error {
+	if drop.Does() == api.ActivityDeletion && !drop.NoBackup {
+		if err := checkSavable(c, s, drop); err != nil { // the leader would first interrupt the clients
+			return err
 		}
 	}
 
-	drop.Begun = s.Time
-	var stored api.Drop
-	err := kind.Backups.Update(r.Context(), c.Store, func(b *api.BackupStatus) error {
-		earlier, _ := lists.Find(b.Drops, func(d api.Drop) bool { return about(drop)(d) && d.Running() })
-		switch {
-		case earlier.Restore:
-			return kind.Refuse(http.StatusConflict, "Try again when that has ended.", "%s is being restored", drop.Title())
-		case earlier.Step != "" && saves:
-			stored = earlier
-		default:
-			stored = drop
-			putDrop(b, drop)
-		}
-		return nil
-	})
+	drop.Holder = kind.Caller(r)
+	stored, err := Start(r.Context(), c.Store, drop, s.Time)
 	if err != nil {
 		return c.Explain(r.Context(), err)
 	}
 
-	c.Record(r, "deletion of %s requested", drop.Title())
+	c.Record(r, "%s of %s requested", drop.Does(), drop.Title())
 	return httpbody.OK(w, stored)
+}
+
+func checkSavable(c kind.Controller, s kind.State, drop api.Drop) error {
+	if err := kind.CheckRecovered(s.Deployment); err != nil {
+		return err
+	}
+	if c.Backups(s.Deployment) == nil {
+		return backup.ErrNoPlace
+	}
+	if err := checkResponding(s, drop); err != nil {
+		return &api.Error{Status: http.StatusFailedDependency, Message: err.Error()}
+	}
+	return nil
+}
+
+// Start stores a drop for the leader, and returns it. If the same one is running, it returns that, because clients repeat requests.
+func Start(ctx context.Context, store kind.Store, drop api.Drop, now time.Time) (stored api.Drop, _ error) {
+	drop.Begun = now
+	drop.Step = api.DropWaiting
+	err := kind.Backups.Update(ctx, store, func(b *api.BackupStatus) (err error) {
+		var isNew bool
+		if stored, isNew, err = admit(b.Drops, drop); isNew {
+			putDrop(b, stored)
+		}
+		return err
+	})
+	return stored, err
+}
+
+// admit returns the drop that a request leads to. It refuses one for data that another drop has. Drops for other data wait in
+// the runner.
+func admit(all []api.Drop, next api.Drop) (_ api.Drop, isNew bool, _ error) {
+	for _, earlier := range all {
+		same := about(next)(earlier)
+		isDeletion := next.Does() == api.ActivityDeletion
+		isStuck := earlier.Step == api.DropInterrupted
+
+		switch {
+		case !earlier.Running():
+			if same && next.Does() == api.ActivityMove && earlier.Reopening && leftBy(earlier) == next.Group.To {
+				next.Group.Claimed = slices.Equal(earlier.Group.Names, next.Group.Names)
+			}
+		case !overlap(earlier.Subjects(), next.Subjects()):
+		case same && isDeletion && next.NoBackup && (isStuck || earlier.Does() == api.ActivityDeletion): // the user gives the data up
+		case same && isStuck && earlier.NoBackup && !next.Expires.IsZero(): // a backup would only have the mix
+			next.NoBackup = true
+			next.Partial = true
+		case same && repeats(next, earlier):
+			return earlier, false, nil
+		default:
+			return earlier, false, kind.RefuseDuring(earlier.Operation())
+		}
+
+		if same && earlier.Closes() { // it must not open in between
+			next.Step = api.DropClosing
+		}
+	}
+	return next, true, nil
+}
+
+// repeats reports whether two drops of the same data do the same. Those that a request writes never do.
+func repeats(next, earlier api.Drop) bool {
+	return next.Does() == earlier.Does() && next.Expires.IsZero() && (next.Group == nil || next.Group.To == earlier.Group.To)
 }
 
 // about returns a test for the drops with the same subject.
@@ -118,11 +161,17 @@ func about(d api.Drop) func(api.Drop) bool {
 
 // putDrop replaces the drop of a subject, and forgets old ones that have ended.
 func putDrop(b *api.BackupStatus, d api.Drop) {
+	for i, old := range b.Drops {
+		// The copy that a move has left must still go, and its node may be away for long.
+		if node := leftBy(old); about(d)(old) && old.Reopening && node != "" && (d.Group == nil || d.Group.To != node) {
+			b.Drops[i].Name += " on " + node
+		}
+	}
 	b.Drops = append(slices.DeleteFunc(b.Drops, about(d)), d)
 
 	surplus := len(b.Drops) - keptDrops
 	b.Drops = slices.DeleteFunc(b.Drops, func(old api.Drop) bool {
-		if surplus <= 0 || old.Closes() || old.Reopening {
+		if surplus <= 0 || old.Running() || old.Closes() || old.Reopening {
 			return false
 		}
 		surplus--
@@ -130,22 +179,20 @@ func putDrop(b *api.BackupStatus, d api.Drop) {
 	})
 }
 
-// cancelDrops ends the drops that have deleted nothing yet. It reports whether there were any.
-func cancelDrops(b *api.BackupStatus) (found bool) {
-	for i, d := range b.Drops {
-		if d.Closes() && d.Step != api.DropDeleting && d.Step != api.DropRestoring {
-			fail(&b.Drops[i], errCancelled)
-			found = true
+// cancelDrops ends the drops that have not passed their last step. It reports whether there were any.
+func cancelDrops(b *api.BackupStatus) bool {
+	chosen := api.ToCancel(b.Drops, b.Backup.Running())
+	for _, d := range chosen {
+		switch stored := &b.Drops[indexOf(b.Drops, d)]; {
+		case d.Step == api.DropInterrupted:
+			open(stored)
+		case d.Step == api.DropRestoring && !d.Between: // its holder must stop writing first
+			stored.Problem = errCancelled.Error()
+		default:
+			end(stored, errCancelled)
 		}
 	}
-	return found
-}
-
-// fail ends a drop, which opens its ports and starts its services again.
-func fail(d *api.Drop, why error) {
-	d.Step = api.DropFailed
-	d.Problem = why.Error()
-	d.Reopening = true
+	return len(chosen) > 0
 }
 
 func getDrops(w http.ResponseWriter, _ *http.Request, s kind.State) error {
@@ -159,11 +206,11 @@ func dropConditions(all []api.Drop) (out api.Conditions) {
 		case d.Kind == api.DropStack && d.Closes():
 			c := api.CodeStackClosed.Of("", "`devctl destroy` has stopped the services and closed the databases for the last backup")
 			out = append(out, c.WithNext("`devctl destroy` continues, and `devctl backup cancel` starts them again"))
-		case d.Closes() && d.Restore:
-			out = append(out, api.CodeDropping.Of("", "%s takes no clients, until its data is saved and the restore has ended", d.Title()))
+		case d.Step == api.DropInterrupted:
+			c := api.CodeHalfReplaced.Of(d.Name, "%s is half replaced, and takes no clients: %s", d.Title(), d.Problem)
+			out = append(out, c.WithNext("%s", d.Operation().Next))
 		case d.Closes():
-			c := api.CodeDropping.Of("", "%s takes no clients, and is deleted once its data is saved", d.Title())
-			out = append(out, c.WithNext("`devctl backup cancel` keeps it"))
+			out = append(out, api.CodeDropping.Of("", "%s takes no clients until its %s has ended", d.Title(), d.Does()))
 		}
 	}
 	return out
@@ -173,19 +220,16 @@ func dropConditions(all []api.Drop) (out api.Conditions) {
 func dropLines(v kind.View) (out kind.Status) {
 	for _, d := range kind.Backups.In(v.Values).Drops {
 		event := api.Event{Level: kind.Info}
-		outcome := "deleted"
-		if d.Restore {
-			outcome = "restored"
-		}
-
-		switch {
+		switch what := fmt.Sprintf("the %s of %s", d.Does(), d.Title()); {
 		case d.Step == api.DropFailed:
 			event.Level = kind.Warning
-			event.Message = fmt.Sprintf("%s was not %s, and takes clients again: %s", d.Title(), outcome, d.Problem)
+			event.Message = what + " has failed: " + d.Problem
 		case d.Closes():
-			event.Message = d.Title() + " is closed for its last backup"
+			event.Message = fmt.Sprintf("%s is closed for its %s", d.Title(), d.Does())
+		case d.Running():
+			continue
 		default:
-			event.Message = d.Title() + " is " + outcome
+			event.Message = what + " is complete"
 		}
 		out.Lines = append(out.Lines, kind.Line{About: fmt.Sprintf("drop/%s/%s", d.Kind, d.Name), Event: event})
 	}

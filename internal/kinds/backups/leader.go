@@ -11,7 +11,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/base/backoff"
 	"devctl/internal/kinds/kind"
 )
 
@@ -57,14 +56,9 @@ func (l *leader) attempt(ctx context.Context, s state, now time.Time) error {
 		return err
 	}
 	o := outcome{name: s.backups.Backup.Backup, place: s.Deployment.Backups.Place(), begun: now}
-	limited, stop := l.untilCancelled(ctx, s)
-	o.info, o.err = l.backUp(limited, s, o.name)
-	if o.err != nil && limited.Err() != nil {
-		o.err = Final(errCancelled)
-	}
-	stop()
+	o.info, o.err = l.backUp(ctx, s, o.name)
 	if ctx.Err() != nil {
-		return context.Cause(ctx) // the next leader starts again
+		return context.Cause(ctx) // it begins again, unless it was cancelled
 	}
 	if o.err == nil {
 		l.Log.Info("backup has ended", "name", o.name, "bytes", o.info.Size(), "missing", len(o.info.Missing))
@@ -73,19 +67,6 @@ func (l *leader) attempt(ctx context.Context, s state, now time.Time) error {
 		o.missing = l.keepLastCopies(ctx, s, o.info)
 	}
 	return Note(ctx, l.Store, func(b *api.BackupStatus) { l.conclude(b, o) })
-}
-
-// untilCancelled returns a context that ends when a user cancels a backup.
-func (l *leader) untilCancelled(ctx context.Context, before state) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(ctx)
-	go func() {
-		for backoff.Sleep(ctx, pause) == nil {
-			if s, err := l.sources.look(ctx, l.Controller); err == nil && s.backups.Cancelled != before.backups.Cancelled {
-				cancel()
-			}
-		}
-	}()
-	return ctx, cancel
 }
 
 // backUp takes a backup. If there is no data, it takes none and returns an empty description.
@@ -183,7 +164,7 @@ func (l *leader) conclude(b *api.BackupStatus, o outcome) {
 	}
 
 	task := b.Backup
-	if task == nil || task.Backup != o.name {
+	if !task.Running() || task.Backup != o.name {
 		return
 	}
 	task.Step = ""

@@ -96,7 +96,9 @@ func TestLastCopyStays(t *testing.T) {
 		if want := "lacks the notes, the volume uploads (its node is away)"; !strings.HasSuffix(last.Lacks(), want) {
 			t.Fatalf("got %q, want %q", last.Lacks(), want)
 		}
-		file, err := backup.OpenChecked(t.Context(), dir, missing[0].LastCopy, notes, func(string) (string, error) { return "key", nil })
+		open, err := backup.CheckStored(t.Context(), dir, missing[0].LastCopy, notes, func(string) (string, error) { return "key", nil })
+		must(t, err)
+		file, err := open(0)
 		must(t, err)
 		wantPacked(t, file, "1")
 		must(t, file.Close())

@@ -20,12 +20,15 @@ const (
 
 // Work makes one attempt at the leader's task whenever one is due, until ctx ends.
 func Work(ctx context.Context, due wake.Signal, log *slog.Logger, step func(context.Context) error) error {
-	return due.Serve(ctx, func() {
-		if err := step(ctx); err != nil && ctx.Err() == nil {
-			log.Warn("cannot work on backups, retrying", "error", err)
-		}
-		_ = backoff.Sleep(ctx, pause) // Serve returns the cause
-	})
+	return due.Serve(ctx, func() { attempt(ctx, log, step) })
+}
+
+// attempt does a step, and rests before the next one.
+func attempt(ctx context.Context, log *slog.Logger, step func(context.Context) error) {
+	if err := step(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, errOvertaken) {
+		log.Warn("cannot work on backups, retrying", "error", err)
+	}
+	_ = backoff.Sleep(ctx, pause) // the caller sees the end of ctx too
 }
 
 // Note changes the backup status in etcd. See kind.Store.

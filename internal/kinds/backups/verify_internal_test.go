@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -213,34 +212,20 @@ func TestExpiredBackupIsNotDamaged(t *testing.T) {
 }
 
 func TestCancelEndsAHangingBackup(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	hangs := make(chan struct{})
-	r.sources = Sources{{Save: func(ctx context.Context, _ kind.Controller, d *backup.Draft) error {
-		d.Step("volume ledger")
-		close(hangs)
-		<-ctx.Done()
-		return nil
-	}}}
-	r.requestBackup()
-	ended := make(chan error)
-	go func() { ended <- r.step(t.Context()) }()
+	inWorld(t, func(w *world) {
+		w.must(w.caller().post(api.PathBackup))
+		time.Sleep(slowly / 2)
+		w.must(w.caller().post(api.PathBackupCancel))
+		time.Sleep(time.Minute)
 
-	<-hangs
-	if got := r.state().backups.Backup.Step; got != "volume ledger" {
-		t.Errorf("the status names the step %q", got)
-	}
-	cancel := func() error {
-		post := httptest.NewRequest(http.MethodPost, api.PathBackupCancel, nil)
-		return keeper{Controller: r.Controller}.postCancel(httptest.NewRecorder(), post, kind.State{Time: r.now})
-	}
-	r.must(cancel())
-	r.must(<-ended)
-
-	if b := r.state().backups; b.Backup.Running() || b.Last != nil || !strings.Contains(b.BackupProblem, "cancelled") {
-		t.Errorf("the status is %+v", b)
-	}
-	if err := cancel(); err == nil {
-		t.Error("it cancels a backup that has ended")
-	}
+		w.locking(func() {
+			if len(w.saved) > 0 {
+				w.Error("it has continued")
+			}
+		})
+		if b := w.status(); b.Backup.Running() || b.Last != nil || !strings.Contains(b.BackupProblem, "cancelled") {
+			w.Errorf("the status is %+v", b)
+		}
+		w.refuses(w.caller().post(api.PathBackupCancel), "no backup")
+	})
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"devctl/api"
@@ -38,21 +40,47 @@ type Dropper struct {
 	Empty func(ctx context.Context, c Controller, s State, d api.Drop) (bool, error)
 	// Archive saves a server without a backup of the whole stack, and describes what a restore would read.
 	Archive func(ctx context.Context, c Controller, name string) (backup.Info, error)
-	// SaveOnly adds one part to a backup. It is for replaced data without an Archive.
-	SaveOnly func(ctx context.Context, c Controller, d *backup.Draft, name string) error
+	// SaveOnly adds the data of a drop to a backup. It is for replaced data without an Archive.
+	SaveOnly func(ctx context.Context, c Controller, to *backup.Draft, d api.Drop) error
+	// Undo replaces all data with that in the drop's backup, or with none. An atomic restore needs none.
+	Undo func(ctx context.Context, c Controller, d api.Drop) error
+	// Moves is set for volumes.
+	Moves Mover
 	// Delete deletes the data, or marks it as deleted. It succeeds if that is gone.
 	Delete func(ctx context.Context, l Leader, d api.Drop) error
 }
 
+// Mover has the steps of a move.
+type Mover struct {
+	// Prepare fails if the new node has files under the same names.
+	Prepare func(ctx context.Context, c Controller, g api.VolumeGroup) error
+	Copy    func(ctx context.Context, c Controller, g api.VolumeGroup) error
+	Switch  func(ctx context.Context, l Leader, g api.VolumeGroup) error
+	// Discard deletes the files on the node that the stack does not use.
+	Discard func(ctx context.Context, c Controller, node string, names []string) error
+}
+
 // CheckOpen refuses to write to data that a drop has closed, because its backup may already be taken.
-func CheckOpen(f api.StackFacts, subject api.DropSubject) error {
-	if !f.IsClosed(subject) {
-		return nil
+func CheckOpen(v Values, subject api.DropSubject) error {
+	for _, d := range Backups.In(v).Drops {
+		switch {
+		case !d.Closes():
+		case d.Kind == api.DropStack:
+			return Refuse(http.StatusConflict, "`devctl backup cancel` opens it.", "the stack is closed for its last backup")
+		case slices.Contains(d.Subjects(), subject):
+			return RefuseDuring(d.Operation())
+		}
 	}
-	if f.IsClosed(api.WholeStack) {
-		subject = api.WholeStack
+	return nil
+}
+
+// RefuseDuring refuses a request that clashes with an operation.
+func RefuseDuring(o api.Operation) error {
+	hint := "Try again when `devctl status` no longer lists it."
+	if o.Next != "" {
+		hint += " " + strings.ToUpper(o.Next[:1]) + o.Next[1:] + "."
 	}
-	return Refuse(http.StatusConflict, "`devctl backup cancel` opens it.", "%s is closed for its last backup", subject.Title())
+	return Refuse(http.StatusConflict, hint, "%s has not ended", o)
 }
 
 // BackupClient is what Download can use.

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"time"
+	"unicode"
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
@@ -109,6 +110,12 @@ func (r Route) Has(path string) bool {
 // Refuse returns the error with which a route refuses a request. The hint says what to do next.
 func Refuse(status int, hint, format string, args ...any) error {
 	return &api.Error{Status: status, Message: fmt.Sprintf(format, args...), Hint: hint}
+}
+
+// Caller returns who a client says it is, such as "alice on laptop", or "".
+func Caller(r *http.Request) string {
+	caller, _, _ := strings.Cut(r.Header.Get(api.CallerHeader), ", ") // its command follows
+	return fmt.Sprintf("%.200s", strings.Join(strings.FieldsFunc(caller, unicode.IsControl), ""))
 }
 
 // RefuseRole returns the error for a user whose role does not allow a request.

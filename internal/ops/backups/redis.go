@@ -42,11 +42,32 @@ func (r *restoring) cluster(ctx context.Context, _ []string) error {
 	if err != nil {
 		return ops.WithNext(err, "%s shows other backups", "backup list")
 	}
+	if r.replaces(backup.Cluster) {
+		if err := s.CheckUpgraded(ctx); err != nil {
+			return err
+		}
+	}
+
 	r.done.Keys += r.From.Cluster().Keys()
 	if open == nil {
-		return r.restoreStoredShards(ctx)
+		err = r.restoreStoredShards(ctx)
+	} else {
+		err = r.sendShards(ctx, open)
 	}
-	return r.sendShards(ctx, open)
+	if err == nil {
+		r.noteWayBack(ctx, backup.Cluster)
+	}
+	return err
+}
+
+// noteWayBack notes the command that brings the replaced keys of a part back, if it had any.
+func (r *restoring) noteWayBack(ctx context.Context, p backup.Part) {
+	if !r.replaces(p) {
+		return
+	}
+	if name := r.stack.WayBack(ctx, api.DropKind(p.Kind).Named(p.Name)); name != "" {
+		r.done.Undo = append(r.done.Undo, RestoreCommand(name, p))
+	}
 }
 
 const (
@@ -56,20 +77,22 @@ const (
 
 // restoreStoredShards lets the controllers restore the shards, and waits until they are complete.
 func (r *restoring) restoreStoredShards(ctx context.Context) error {
-	task, err := r.stack.API.Restore(ctx, api.RestoreRequest{Backup: r.From.Name, Replace: r.replaces(backup.Cluster)})
+	req := api.RestoreRequest{Backup: r.From.Name, Replace: r.replaces(backup.Cluster)}
+	req.NoBackup = req.Replace && r.NoBackup
+	task, err := r.stack.API.Restore(ctx, req)
 	if err != nil {
 		return err
 	}
 	of := func(b api.BackupStatus) *api.BackupTask { return b.Restore }
 	task, err = follow(ctx, r.stack, restoringCluster, restoredCluster, r.Timeout, task, of)
-	return r.afterShards(err, task.Writing || task.Replace)
+	return r.afterShards(err, task.Writing)
 }
 
 // sendShards restores the shards from files that this machine reads.
 func (r *restoring) sendShards(ctx context.Context, open backup.Opener) error {
 	s, info := r.stack, r.From.Cluster()
 	s.Show.Start(restoringCluster)
-	req := api.KeysRequest{Backup: info.Name, Keys: info.Keys(), Replace: r.replaces(backup.Cluster)}
+	req := api.KeysRequest{Backup: info.Name, Keys: info.Keys(), Replace: r.replaces(backup.Cluster), NoBackup: r.NoBackup}
 	for shard, file := range info.Shards {
 		s.Show.Wait(api.BackupTask{Keys: req.Before, Of: req.Keys}.Progress())
 		req.Last = shard == len(info.Shards)-1
@@ -84,6 +107,9 @@ func (r *restoring) sendShards(ctx context.Context, open backup.Opener) error {
 
 // afterShards says what to do after a failure. writing is set if the stack may already have some of the keys.
 func (r *restoring) afterShards(err error, writing bool) error {
+	if r.replaces(backup.Cluster) {
+		return ops.WithNext(err, ops.AfterReplacing(r.NoBackup)+"; %s tries again", RestoreCommand(r.From.Argument(), backup.Cluster))
+	}
 	if writing {
 		return ops.WithNext(err, "%s continues", RestoreCommand(r.From.Argument(), backup.Cluster))
 	}
@@ -121,23 +147,18 @@ func (r *restoring) servers(ctx context.Context, names []string) error {
 // restoreServer sends the request for one server. open is nil if the controllers read the backup.
 func (r *restoring) restoreServer(ctx context.Context, saved api.SavedServer, open func() (io.ReadCloser, error)) error {
 	part := backup.ServerPart.Named(saved.Name)
+	send := r.stack.API.RestoreOverServer
 	switch {
 	case !r.replaces(part):
 		return r.stack.API.RestoreServer(ctx, r.From.Name, saved, open)
 	case r.NoBackup:
-		return r.stack.API.OverwriteServer(ctx, r.From.Name, saved, open)
+		send = r.stack.API.OverwriteServer
 	}
 
-	if err := r.stack.API.RestoreOverServer(ctx, r.From.Name, saved, open); err != nil {
-		return err
+	if err := send(ctx, r.From.Name, saved, open); err != nil {
+		return ops.WithNext(err, ops.AfterReplacing(r.NoBackup)+"; %s tries again", RestoreCommand(r.From.Argument(), part))
 	}
-
-	drops, _ := ops.Ask(ctx, r.stack.API.Drops) // `backup list` also shows the backup
-	for _, d := range drops {
-		if d.DropSubject == api.DropRedis.Named(saved.Name) && d.Restore && d.Backup != "" {
-			r.done.Undo = append(r.done.Undo, RestoreCommand(d.Backup, part))
-		}
-	}
+	r.noteWayBack(ctx, part)
 	return nil
 }
 
@@ -158,12 +179,14 @@ func (r *restoring) serverOrder(existing []api.RedisServer, names []string) []ba
 // Occupied returns the parts of a restore that would replace keys, so that the user has to confirm it. It leaves out what
 // it cannot ask, and the controllers refuse that part if it has keys.
 func Occupied(ctx context.Context, s ops.Stack, from Stored) []backup.Part {
+	drops, _ := ops.Ask(ctx, s.API.Drops)
 	return lists.Filter(from.Selected, func(p backup.Part) bool {
 		if p != backup.Cluster && p.Kind != backup.ServerPart || !from.HasData(p) {
 			return false
 		}
 		usage, err := ops.Ask(ctx, func(ctx context.Context) (api.RedisUsage, error) { return s.API.RedisUsage(ctx, p.Name) })
-		return err == nil && usage.Keys > 0 && unfinishedRestore(ctx, s, p) != from.Name
+		halfReplaced := api.BackupStatus{Drops: drops}.CheckWhole(api.DropKind(p.Kind).Named(p.Name)) != nil
+		return halfReplaced || err == nil && usage.Keys > 0 && unfinishedRestore(ctx, s, p) != from.Name
 	})
 }
 
@@ -178,7 +201,7 @@ func unfinishedRestore(ctx context.Context, s ops.Stack, p backup.Part) string {
 	}
 
 	st, _ := ops.Ask(ctx, s.API.Status) // without an answer, the user is asked
-	if t := st.Backups.Restore; t.Running() || t != nil && t.Writing && t.Problem != "" {
+	if t := st.Backups.Restore; t.Running() && !t.Replace || t != nil && t.Writing && t.Problem != "" {
 		return t.Backup
 	}
 	return ""

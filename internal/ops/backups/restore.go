@@ -38,7 +38,7 @@ type Restored struct {
 	NewServers        int // Redis servers that were missing
 	Volumes, Postgres int
 	Replaced          []string // the new volumes with the replaced data
-	// Undo are the arguments of devctl that bring the replaced keys of Redis servers back.
+	// Undo are the arguments of devctl that bring the replaced keys back.
 	Undo []string
 }
 

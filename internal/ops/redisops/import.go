@@ -19,11 +19,14 @@ import (
 // Target is the name of a Redis server, or empty for the Redis Cluster.
 type Target string
 
-func (t Target) String() string {
+func (t Target) String() string { return t.Subject().Title() }
+
+// Subject returns the target as drops name it.
+func (t Target) Subject() api.DropSubject {
 	if t == "" {
-		return "the Redis Cluster"
+		return api.DropCluster.Named("")
 	}
-	return "Redis server " + string(t)
+	return api.DropRedis.Named(string(t))
 }
 
 // databases returns how many the target has.
@@ -43,10 +46,17 @@ type Import struct {
 	Partial bool           // what the target cannot store may be left out
 	// AllowFull imports data that only fits if it replaces present keys.
 	AllowFull bool
+	NoBackup  bool // the controllers do not save the present keys first
 }
 
 // Run reads the whole source first. So it only changes the target if the source is complete, and nothing is lost.
 func (im Import) Run(ctx context.Context, s ops.Stack) (Result, error) {
+	if im.Usage.Keys > 0 && !im.NoBackup {
+		if err := s.CheckUpgraded(ctx); err != nil {
+			return Result{}, err
+		}
+	}
+
 	staged, err := newStaging(im.TempDir)
 	if err != nil {
 		return Result{}, err
@@ -65,11 +75,15 @@ func (im Import) Run(ctx context.Context, s ops.Stack) (Result, error) {
 	}
 
 	s.Show.Start("Importing into " + im.To.String())
-	err = s.API.ImportRedis(ctx, string(im.To), func() (io.ReadCloser, error) {
+	send := s.API.ImportRedis
+	if im.NoBackup {
+		send = s.API.OverwriteRedis
+	}
+	err = send(ctx, string(im.To), func() (io.ReadCloser, error) {
 		return io.NopCloser(&upload{file: io.NewSectionReader(staged.file, 0, size), size: size, show: s.Show}), nil
 	})
 	if err != nil {
-		return staged.Result, im.explain(fmt.Errorf("%s may only have a part of the data: %w", im.To, err))
+		return staged.Result, im.explain(fmt.Errorf("import into %s: %w", im.To, err))
 	}
 	s.Show.Done("Imported into " + im.To.String())
 	return staged.Result, nil
@@ -130,7 +144,7 @@ func (im Import) explain(err error) error {
 	if ops.Refused(err, http.StatusInsufficientStorage) || strings.Contains(err.Error(), "OOM command not allowed") {
 		return im.needsMemory(err, im.Usage.Memory, "")
 	}
-	return ops.WithNext(err, "run the import again; %s shows the state of the stack", "status")
+	return ops.WithNext(err, ops.AfterReplacing(im.NoBackup)+"; %s shows that. Then run the import again", "status")
 }
 
 // needsMemory suggests at least twice the memory that is too little. otherwise ends that advice.

@@ -48,7 +48,7 @@ func Renew(ctx context.Context, s ops.Stack, before api.Assigned, node string, n
 	return nil
 }
 
-// AwaitRenewed waits until the services of renewed volumes are ready. It names those that lack another volume.
+// AwaitRenewed waits until the services of renewed or moved volumes are ready. It names those that lack another volume.
 func AwaitRenewed(ctx context.Context, s ops.Stack, names ...string) error {
 	now, err := s.API.Assignments(ctx)
 	if err != nil {

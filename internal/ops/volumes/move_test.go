@@ -2,87 +2,45 @@ package volumes_test
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"strings"
 	"testing"
 
 	"devctl/api"
-	"devctl/internal/kinds/services/volumebackups"
 	"devctl/internal/ops/opstest"
 	"devctl/internal/ops/volumes"
 )
 
-// moving are controllers whose task runs a number of times just before they store a move.
+// moving are controllers whose move ends with a problem, or without one.
 type moving struct {
 	*opstest.Controllers
-	late, runs int64
+	problem string
+	started api.MoveRequest
 }
 
-func (c *moving) MoveVolumes(_ context.Context, req api.MoveRequest) error {
-	if !req.Check {
-		c.runs += c.late
+func (*moving) MoveVolumes(context.Context, api.MoveRequest) error { return nil }
+
+func (c *moving) StartMove(_ context.Context, req api.MoveRequest) (api.Drop, error) {
+	c.started = req
+	return api.Drop{Step: api.DropWaiting}, nil
+}
+
+func (c *moving) Drops(context.Context) ([]api.Drop, error) {
+	if c.problem != "" {
+		return []api.Drop{{Step: api.DropFailed, Problem: c.problem}}, nil
 	}
-	return nil
+	return []api.Drop{{Step: api.DropDone}}, nil
 }
 
-func (c *moving) Status(context.Context) (api.Status, error) {
-	return api.Status{Services: []api.ServiceStatus{{Name: "tidy", Last: &api.RunResult{Number: c.runs}}}}, nil
-}
-
-func TestMoveKeepsWhatATaskWrote(t *testing.T) {
+func TestAMoveFollowsTheControllers(t *testing.T) {
 	t.Parallel()
-	for late, removes := range map[int64]bool{0: true, 1: false} {
-		c := &opstest.Controllers{Assigned: api.Assigned{
-			Deployment: &api.Deployment{Services: []api.Service{{Name: "tidy", Trigger: &api.Trigger{}, Volumes: []api.Volume{{Name: "data"}}}}},
-			StackFacts: api.StackFacts{Volumes: map[string]string{"data": "worker-2"}},
-		}}
-		stack, _ := opstest.StackOf(c)
-		stack.API = &moving{Controllers: c, late: late}
-		removed := false
-		c.Jobs = func(_ context.Context, job volumebackups.Job, _ io.Reader, out io.Writer) error {
-			removed = removed || job.Node == "worker-2" && job.Step == volumebackups.Discard
-			_, err := io.WriteString(out, archive)
-			return err
-		}
-		known, err := volumes.List(t.Context(), stack)
-		if err != nil {
-			t.Fatal(err)
-		}
-		move, err := known.PlanMove(t.Context(), known.All[0], "worker-1")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := move.Run(t.Context(), t.TempDir()); removed != removes || (err == nil) != removes {
-			t.Errorf("after %d late runs, the old data is removed: %v, with the error %v", late, removed, err)
-		}
-	}
-}
-
-func TestFailedMoveIsUndone(t *testing.T) {
-	t.Parallel()
-	const copies = "hold old 2, export old 1, import new 1, export old 1, import new 1, check-hold old 2, "
-	for failing, want := range map[int]string{
-		0: copies + "discard old 2, release old 2",
-		1: "hold old 2, release old 2",
-		4: "hold old 2, export old 1, import new 1, export old 1, release old 2, discard new 1",
-		6: copies + "release old 2, discard new 2",
-	} {
-		c := &opstest.Controllers{Assigned: api.Assigned{
-			Deployment: &api.Deployment{Services: []api.Service{{Name: "db", Volumes: []api.Volume{{Name: "data"}, {Name: "log"}}}}},
+	for _, problem := range []string{"", "the disk is broken"} {
+		db := api.Service{Name: "db", Volumes: []api.Volume{{Name: "data"}, {Name: "log"}}}
+		c := &moving{problem: problem, Controllers: &opstest.Controllers{Statuses: []api.Status{{}}, Assigned: api.Assigned{
+			Deployment: &api.Deployment{Services: []api.Service{db}},
 			StackFacts: api.StackFacts{Volumes: map[string]string{"data": "old", "log": "old"}},
-		}}
-		var did []string
-		c.Jobs = func(_ context.Context, job volumebackups.Job, _ io.Reader, out io.Writer) error {
-			if did = append(did, fmt.Sprint(job.Step, " ", job.Node, " ", len(job.Volumes))); len(did) == failing {
-				return errors.New("the disk is broken")
-			}
-			_, err := io.WriteString(out, archive)
-			return err
-		}
-		stack, _ := opstest.StackOf(c)
-		stack.API = &moving{Controllers: c}
+		}}}
+		stack, _ := opstest.StackOf(c.Controllers)
+		stack.API = c
 		known, err := volumes.List(t.Context(), stack)
 		if err != nil {
 			t.Fatal(err)
@@ -92,9 +50,12 @@ func TestFailedMoveIsUndone(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		err = move.Run(t.Context(), t.TempDir())
-		if got := strings.Join(did, ", "); got != want || (err == nil) != (failing == 0) {
-			t.Errorf("if job %d fails: %s: %v", failing, got, err)
+		err = move.Run(t.Context())
+		if got := strings.Join(c.started.Names, " "); got != "data log" || (err == nil) != (problem == "") {
+			t.Errorf("with the problem %q, it moves %q: %v", problem, got, err)
+		}
+		if err != nil && !strings.Contains(opstest.Explained(err), "which stays on old: the disk is broken") {
+			t.Errorf("the error is %v", err)
 		}
 	}
 }

@@ -87,45 +87,6 @@ func TestVolumes(t *testing.T) {
 	}
 }
 
-// TestVolumeOfATask checks that a move fails if a task may have changed the volume meanwhile.
-func TestVolumeOfATask(t *testing.T) {
-	t.Parallel()
-	status := func(last int64, running *api.Run) api.Status {
-		return api.Status{Services: []api.ServiceStatus{{Name: "tidy", Running: running, Last: &api.RunResult{Number: last}}}}
-	}
-	for name, tc := range map[string]struct {
-		after api.Status
-		works bool
-	}{"no run": {status(1, nil), true}, "it has begun": {status(1, &api.Run{Number: 2}), false}, "it has run": {status(2, nil), false}} {
-		c := &opstest.Controllers{Statuses: []api.Status{status(1, nil), tc.after}, Assigned: api.Assigned{
-			Deployment: &api.Deployment{Services: []api.Service{{Name: "tidy", Trigger: &api.Trigger{}, Volumes: []api.Volume{{Name: "data"}}}}},
-			StackFacts: api.StackFacts{Volumes: map[string]string{"data": "worker-2"}},
-		}}
-		c.Jobs = func(_ context.Context, _ volumebackups.Job, _ io.Reader, out io.Writer) error {
-			_, err := io.WriteString(out, archive)
-			return err
-		}
-		stack, _ := opstest.StackOf(c)
-		stack.API = accepting{c}
-		known, err := volumes.List(t.Context(), stack)
-		if err != nil || len(known.All[0].Services) == 0 {
-			t.Fatalf("the volumes are %+v: %v", known.All, err)
-		}
-		move, err := known.PlanMove(t.Context(), known.All[0], "worker-1")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := move.Run(t.Context(), t.TempDir()); (err == nil) != tc.works {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-// accepting are controllers that accept each move.
-type accepting struct{ *opstest.Controllers }
-
-func (accepting) MoveVolumes(context.Context, api.MoveRequest) error { return nil }
-
 func TestVolumeOfAnEnvironmentNeedsNoID(t *testing.T) {
 	t.Parallel()
 	stack, _ := opstest.StackOf(&opstest.Controllers{Assigned: api.Assigned{StackFacts: api.StackFacts{

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"strings"
@@ -141,13 +142,20 @@ const clientRules = everyKey + "+@all -@admin -@dangerous +info +role +sort +sor
 // openRules are for clients without a login. Old ones give up without CONFIG GET, and the log contains RESTORE.
 const openRules = clientRules + " +config|get +restore +restore-asking"
 
-// AllowWrites returns the commands that take the right to write from all clients of a member, or give it back. They
-// also apply to open connections, and last until the member restarts.
-func AllowWrites(spec api.RedisSpec, allow bool) []redis.Command {
+// Access is what clients may do with keys, as rules that take rights away.
+type Access string
+
+// The levels of access.
+const (
+	FullAccess Access = ""
+	ReadOnly   Access = "-@write"
+	NoAccess   Access = "-@write -@read"
+)
+
+// SetAccess returns the commands that change the rights of clients at a running member, until it restarts.
+func SetAccess(spec api.RedisSpec, access Access) []redis.Command {
 	set := func(user, rules string) redis.Command {
-		if !allow {
-			rules = "-@write"
-		}
+		rules = cmp.Or(string(access), rules)
 		return append(redis.Command{"ACL", "SETUSER", user}, strings.Fields(strings.TrimPrefix(rules, everyKey))...)
 	}
 

@@ -2,6 +2,7 @@ package disruption
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"devctl/api"
@@ -30,6 +31,27 @@ func (s Stack) conflicts(cause Cause, nodes []string) (out []string) {
 
 	if cause != Update {
 		out = append(out, s.updates()...)
+	}
+	for _, d := range s.Status.Backups.Drops {
+		if d.Closes() && d.Group != nil && (slices.Contains(nodes, d.Group.From) || slices.Contains(nodes, d.Group.To)) {
+			out = append(out, d.Operation().String()+" is in progress")
+		}
+	}
+	return out
+}
+
+// withOthers adds the nodes that other holders may take down at any moment.
+func (s Stack) withOthers(nodes []string) []string {
+	return lists.Union(nodes, lists.Map(s.others, func(t Turn) string { return t.Node }))
+}
+
+// withOtherTurns describes what the stack would lose if these nodes went down together with those of other holders.
+func (s Stack) withOtherTurns(nodes []string) (out []string) {
+	losses := s.Losses(Update, s.withOthers(nodes)...)
+	for _, t := range s.others {
+		if len(losses) > 0 && !slices.Contains(nodes, t.Node) {
+			out = append(out, fmt.Sprintf("%s lasts until %s at most, and with it %s", t.operation(), t.Until.UTC().Format("15:04 MST"), losses[0]))
+		}
 	}
 	return out
 }

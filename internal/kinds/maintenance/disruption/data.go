@@ -100,14 +100,18 @@ func (s Stack) onlyCopies(nodes []string) (out []string) {
 	return out
 }
 
-// backups describes the backups and restores that a disruption would interrupt. A stack is healthy while it is filled.
-func (s Stack) backups() (out []string) {
+// operations describes those that a disruption would interrupt. A stack is healthy while it is filled. A verification simply
+// begins again.
+func (s Stack) operations() (out []string) {
 	partial := slices.ContainsFunc(s.Target.Servers, func(one api.RedisServer) bool { return one.Restoring != "" })
 	if partial || s.Target.Backups.Recovering != "" || s.Status.Backups.Restore.Running() {
 		out = append(out, "a restore is not complete")
 	}
 	if s.Status.Backups.Backup.Running() {
 		out = append(out, "a backup is in progress")
+	}
+	for _, d := range lists.Filter(s.Status.Backups.Drops, api.Drop.Running) {
+		out = append(out, d.Operation().String()+" is in progress")
 	}
 	return out
 }

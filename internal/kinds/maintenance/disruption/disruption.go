@@ -36,6 +36,7 @@ type Stack struct {
 	Turns  []Turn
 	Found  []string // problems that the status does not show
 
+	others  []Turn     // of other holders than the one that asks
 	needing servers    // that need a node of the request
 	store   kind.Store // see Grant
 }
@@ -52,9 +53,11 @@ func (s Stack) Answer(cause Cause, names ...string) api.TurnResponse {
 
 	objections := s.Losses(cause, names...)
 	if cause != Update {
-		objections = slices.Concat(s.Problems(), s.backups(), objections)
+		objections = slices.Concat(s.Problems(), s.operations(), objections)
 	} else if final := slices.Concat(s.onlyCopies(names), s.lostVoters(names)); len(final) > 0 {
 		return api.TurnResponse{Objections: final, Final: true}
+	} else if len(objections) == 0 {
+		objections = s.withOtherTurns(names)
 	}
 	return api.TurnResponse{Granted: len(objections) == 0, Objections: objections}
 }

@@ -33,11 +33,13 @@ const (
 
 // Turn is the permission for an update or for scaling to take a machine down.
 type Turn struct {
-	Node    string    `json:"node"`
-	Role    api.Role  `json:"role"`
-	Machine string    `json:"machine"` // its ID; a successor has another one
-	Scaling bool      `json:"scaling,omitempty"`
-	Until   time.Time `json:"until"`
+	Node    string   `json:"node"`
+	Role    api.Role `json:"role"`
+	Machine string   `json:"machine"` // its ID; a successor has another one
+	Scaling bool     `json:"scaling,omitempty"`
+	// Holder is as in an api.Operation. One without a name is a stranger to all others.
+	Holder string    `json:"holder,omitempty"`
+	Until  time.Time `json:"until"`
 }
 
 // turnsIn returns the turns that have not expired.
@@ -48,6 +50,28 @@ func turnsIn(s kind.State) []Turn {
 // Machines returns the IDs of those that have their turn.
 func Machines(s kind.State) []string {
 	return lists.Map(turnsIn(s), func(t Turn) string { return t.Machine })
+}
+
+// isHeldBy reports whether a request comes from the holder of a turn.
+func (t Turn) isHeldBy(asker Turn) bool {
+	return t.Scaling == asker.Scaling && t.Holder == asker.Holder && (t.Scaling || t.Holder != "")
+}
+
+func (t Turn) operation() api.Operation {
+	o := api.Operation{Action: api.ActivityTurn, Subject: t.Node, Holder: t.Holder, Step: "it may go down", Deadline: t.Until}
+	if !t.Scaling {
+		o.Next = "if its update has stopped, `devctl up` or `devctl roll` finishes it"
+	}
+	return o
+}
+
+// Operations returns the turns of the machines that still run.
+func Operations(s kind.State) []api.Operation {
+	runs := func(t Turn) bool {
+		n, _ := s.Node(t.Node)
+		return n.ID == t.Machine
+	}
+	return lists.Map(lists.Filter(turnsIn(s), runs), Turn.operation)
 }
 
 // Survey reads what the check must know for a cause.
@@ -71,7 +95,7 @@ func Survey(ctx context.Context, c kind.Controller, cause Cause) (Stack, error) 
 // writes if no other turn has begun since the Survey, so the check and the write are one transaction.
 func (s Stack) Grant(ctx context.Context, cause Cause, nodes ...string) (api.TurnResponse, kind.Store) {
 	if cause == Update {
-		s.askServers(ctx, nodes)
+		s.askServers(ctx, s.withOthers(nodes))
 	}
 	answer := s.Answer(cause, nodes...)
 	if !answer.Granted {
@@ -82,7 +106,7 @@ func (s Stack) Grant(ctx context.Context, cause Cause, nodes ...string) (api.Tur
 
 // TakeScalingTurn asks for the turn of workers that scaling removes.
 func TakeScalingTurn(ctx context.Context, c kind.Controller, nodes []string) (api.TurnResponse, error) {
-	return keeper{c}.take(ctx, api.TurnRequest{Nodes: nodes}, true)
+	return keeper{c}.take(ctx, api.TurnRequest{Nodes: nodes}, Turn{Scaling: true})
 }
 
 // keeper grants turns on any controller.
@@ -100,34 +124,35 @@ func newKeeper(c kind.Controller) kind.Keeper {
 }
 
 func (k keeper) putTurn(w http.ResponseWriter, r *http.Request, req api.TurnRequest) error {
-	answer, err := k.take(r.Context(), req, false)
+	answer, err := k.take(r.Context(), req, Turn{Holder: kind.Caller(r)})
 	if err != nil {
 		return k.Unavailable(r.Context(), err)
 	}
 	return httpbody.OK(w, answer)
 }
 
-// take checks a request, and stores its turns. They replace the earlier ones of the same roles: an update changes one
-// node of a role after the other, and the lock of the state keeps other updates out.
-func (k keeper) take(ctx context.Context, req api.TurnRequest, scaling bool) (api.TurnResponse, error) {
+// take checks a request, and stores its turns. asker has their holder. They replace that holder's earlier ones of the same
+// roles, because an update changes one node of a role after the other.
+func (k keeper) take(ctx context.Context, req api.TurnRequest, asker Turn) (api.TurnResponse, error) {
 	s, err := Survey(ctx, k.Controller, Update)
 	if err != nil {
 		return api.TurnResponse{}, err
 	}
+	s.others = lists.Filter(s.Turns, func(t Turn) bool { return !t.isHeldBy(asker) && s.node(t.Node).ID == t.Machine })
 	answer, store := s.Grant(ctx, Update, req.Nodes...)
 	if !answer.Granted {
 		return answer, nil
 	}
 
 	until := s.State.Time.Add(updateTime)
-	if scaling {
+	if asker.Scaling {
 		until = s.State.Time.Add(scalingTime)
 	}
 	names := lists.Union(req.Nodes, req.Creates)
 	var added []Turn
 	for _, n := range lists.Map(names, s.node) {
-		s.Turns = slices.DeleteFunc(s.Turns, func(t Turn) bool { return t.Role == n.Role && t.Scaling == scaling })
-		added = append(added, Turn{Node: n.Name, Role: n.Role, Machine: n.ID, Scaling: scaling, Until: until})
+		s.Turns = slices.DeleteFunc(s.Turns, func(t Turn) bool { return t.Node == n.Name || t.Role == n.Role && t.isHeldBy(asker) })
+		added = append(added, Turn{Node: n.Name, Role: n.Role, Machine: n.ID, Scaling: asker.Scaling, Holder: asker.Holder, Until: until})
 	}
 
 	err = turnsKey.Change(ctx, store, func(stored *[]Turn) { *stored = slices.Concat(s.Turns, added) })

@@ -209,7 +209,7 @@ func (r *rig) wantRows(req Restore, data io.Reader, want string) {
 	r.Helper()
 	req.Name, req.Replace = r.server().Name, r.server().Archive
 	req.NoBackup = true // the rig has no leader that could close the server and save it
-	if err := r.k.restore(r.Context(), req, data); err != nil {
+	if err := r.k.restore(r.Context(), req, "", data); err != nil {
 		r.Fatal(err)
 	}
 	r.start()
@@ -263,7 +263,7 @@ func TestRealServer(t *testing.T) {
 		"do not contain":      {Name: live.Name, Replace: live.Archive, From: at(end, end.Time.Add(time.Hour)).From},
 		"with the key":        {Name: live.Name, Replace: live.Archive, From: foreign, Key: "another"},
 	} {
-		if err := r.k.restore(t.Context(), req, nil); err == nil || !strings.Contains(err.Error(), want) || r.server().Archive != live.Archive {
+		if err := r.k.restore(t.Context(), req, "", nil); err == nil || !strings.Contains(err.Error(), want) || r.server().Archive != live.Archive {
 			t.Errorf("got %v and archive %s, want %q", err, r.server().Archive, want)
 		}
 	}
@@ -274,7 +274,7 @@ func TestRealServer(t *testing.T) {
 	var data bytes.Buffer
 	must(0, errors.Join(err, write(&data)))
 	contents.Last.Number++
-	err = r.k.restore(t.Context(), Restore{Name: live.Name, Replace: live.Archive, From: end, Contents: &contents}, &data)
+	err = r.k.restore(t.Context(), Restore{Name: live.Name, Replace: live.Archive, From: end, Contents: &contents}, "", &data)
 	if err == nil || !strings.Contains(err.Error(), "cannot be read after") || r.server().Archive != live.Archive {
 		t.Errorf("got %v and archive %s", err, r.server().Archive)
 	}
@@ -284,7 +284,7 @@ func TestRealServer(t *testing.T) {
 		t.Errorf("the archive is for %q", contents.Server.Architecture)
 	}
 	contents.Server.Architecture = "s390x"
-	err = r.k.restore(t.Context(), Restore{Name: live.Name, Replace: live.Archive, From: end, Contents: &contents}, &data)
+	err = r.k.restore(t.Context(), Restore{Name: live.Name, Replace: live.Archive, From: end, Contents: &contents}, "", &data)
 	if err == nil || !strings.Contains(err.Error(), "are for s390x") {
 		t.Errorf("got %v", err)
 	}

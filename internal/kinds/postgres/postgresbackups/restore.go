@@ -52,7 +52,7 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
 	if req.Contents == nil {
 		_, _ = io.Copy(io.Discard, rest) // only then does the server notice that the client is gone
 	}
-	if err := k.restore(r.Context(), req, rest); err != nil {
+	if err := k.restore(r.Context(), req, kind.Caller(r), rest); err != nil {
 		_, _ = io.Copy(io.Discard, rest) // otherwise the client sees a broken connection, and tries again
 		return refuse(err)
 	}
@@ -61,7 +61,7 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request) error {
 }
 
 // restore prepares the data next to that of one copy. Only then does the server change to it, with a new archive.
-func (k keeper) restore(ctx context.Context, req Restore, sent io.Reader) error {
+func (k keeper) restore(ctx context.Context, req Restore, holder string, sent io.Reader) error {
 	s, err := k.Look(ctx)
 	if err != nil {
 		return k.Unavailable(ctx, err)
@@ -104,7 +104,8 @@ func (k keeper) restore(ctx context.Context, req Restore, sent io.Reader) error 
 	if !saves {
 		return k.changeData(ctx, one, j)
 	}
-	return backups.Replace(ctx, k.Controller, api.DropPostgres.Named(one.Name), func(ctx context.Context) error {
+	what := backups.Replacement{DropSubject: api.DropPostgres.Named(one.Name), Holder: holder, From: req.From.ID, Atomic: true}
+	return backups.Replace(ctx, k.Controller, what, func(ctx context.Context) error {
 		if err := k.changeData(ctx, one, j); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"devctl/api"
 	"devctl/internal/api/httpbody"
 	"devctl/internal/backup"
+	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/redis"
@@ -24,7 +25,7 @@ func (k keeper) getShard(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return kind.Refuse(http.StatusBadRequest, "", "shard=%q is not a number", r.URL.Query().Get("shard"))
 	}
-	data, err := openShard(r.Context(), k.Controller, shard)
+	data, err := openShard(r.Context(), k.Controller, state.copyable, shard)
 	if refusal, ok := errors.AsType[*api.Error](err); ok {
 		return refusal
 	} else if err != nil { // not as unavailable: the client would ask again and again, and save no other part
@@ -72,7 +73,10 @@ func (k keeper) postKeys(w http.ResponseWriter, r *http.Request) error {
 	restorer := current.restorer(admin, func(keys int) { done += int64(keys) })
 	restorer.Replace = task.Replace
 	file := httpbody.Reader(w, r.Body)
-	restoreErr := restorer.Restore(r.Context(), file)
+	what := backups.Replacing(r, wholeCluster, name)
+	what.Continues = before > 0
+	what.More = query.Get("last") != "true"
+	restoreErr := writeAs(r.Context(), k.Controller, task, what, func(ctx context.Context) error { return restorer.Restore(ctx, file) })
 
 	// Record this even if the client is gone, because the written keys stay.
 	err = kind.Backups.Update(context.WithoutCancel(r.Context()), k.Store, func(status *api.BackupStatus) error {
@@ -83,7 +87,7 @@ func (k keeper) postKeys(w http.ResponseWriter, r *http.Request) error {
 			return errors.New("another restore has started")
 		}
 		status.Restore.Keys = done
-		if restoreErr == nil && query.Get("last") == "true" {
+		if restoreErr == nil && !what.More {
 			status.Restore.Problem = ""
 		} else if restoreErr != nil {
 			status.Restore.Problem = restoreErr.Error()

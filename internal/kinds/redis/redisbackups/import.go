@@ -6,6 +6,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/rediscluster"
 	"devctl/internal/redis"
@@ -68,17 +69,9 @@ func (k keeper) postImport(w http.ResponseWriter, r *http.Request) error {
 	restorer := s.restorer(admin, func(int) {})
 	restorer.Replace = true
 	file := httpbody.Reader(w, r.Body)
-	if err := restorer.Restore(r.Context(), file); err != nil {
+	write := func(ctx context.Context) error { return restorer.Restore(ctx, file) }
+	if err := backups.Replace(r.Context(), k.Controller, backups.Replacing(r, wholeCluster, ""), write); err != nil {
 		return httpbody.Abandon(file, err)
-	}
-
-	// The last backup of a stack that has closed meanwhile may lack these keys.
-	after, err := k.Look(r.Context())
-	if err != nil {
-		return k.Unavailable(r.Context(), err)
-	}
-	if err := kind.CheckOpen(after.Stored(), api.WholeStack); err != nil {
-		return err
 	}
 	return httpbody.OK(w, struct{}{})
 }

@@ -56,7 +56,7 @@ func (k keeper) postRestore(w http.ResponseWriter, r *http.Request, req api.Rest
 			return onlyPart(before, "no other one can be restored")
 		}
 		if !before.Running() {
-			status.Restore = &api.BackupTask{Backup: info.Name, Begun: current.Time, Of: info.Cluster().Keys()}
+			status.Restore = &api.BackupTask{Backup: info.Name, Begun: current.Time, Of: info.Cluster().Keys(), NoBackup: req.NoBackup}
 			inherit(status.Restore, before, req.Replace)
 		}
 		task = *status.Restore

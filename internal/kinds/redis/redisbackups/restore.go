@@ -83,7 +83,65 @@ func (l *leader) restore(ctx context.Context, current state, task api.BackupTask
 		}
 	}
 
-	return l.writeKeys(ctx, current, info.Cluster(), open, admin, task.Replace)
+	what := backups.Replacement{DropSubject: wholeCluster, From: task.Backup, NoBackup: task.NoBackup}
+	err = writeAs(ctx, l.Controller, task, what, func(ctx context.Context) error {
+		return l.writeKeys(ctx, current, info.Cluster(), open, admin, task.Replace)
+	})
+	if errors.As(err, new(*api.Error)) {
+		return backups.Final(err)
+	}
+	return err
+}
+
+// writeAs calls write for a restore. One that replaces keys does so in a drop.
+func writeAs(ctx context.Context, c kind.Controller, task api.BackupTask, what backups.Replacement, write func(context.Context) error) error {
+	if task.Replace {
+		return backups.Replace(ctx, c, what, write)
+	}
+
+	s, err := c.Look(ctx)
+	if err != nil {
+		return err
+	}
+	if err := kind.CheckOpen(s.Values, wholeCluster); err != nil {
+		return err
+	}
+	return write(ctx)
+}
+
+// undo gives the cluster exactly the keys that a drop has saved.
+func undo(ctx context.Context, c kind.Controller, d api.Drop) error {
+	s, err := look(ctx, c)
+	if err != nil {
+		return err
+	}
+	admin, err := rediscluster.Admin(ctx, c)
+	if err != nil {
+		return err
+	}
+	restorer := s.restorer(admin, func(int) {})
+	restorer.Replace = true
+	if d.Backup == "" { // it had no keys
+		return restorer.Flush(ctx)
+	}
+
+	store := c.Backups(s.Deployment)
+	if store == nil {
+		return backup.ErrNoPlace
+	}
+	info, err := store.Find(ctx, d.Backup)
+	if err != nil {
+		return err
+	}
+	open, err := backup.CheckPart(ctx, store, info, backup.Cluster, c.BackupKeys(ctx))
+	if err != nil {
+		return err
+	}
+
+	if err := restorer.Flush(ctx); err != nil {
+		return err
+	}
+	return writeShards(ctx, restorer, info.Cluster(), open)
 }
 
 // notEmpty returns why a restore without Replace is refused.
@@ -121,16 +179,20 @@ func (l *leader) writeKeys(ctx context.Context, s state, info backup.Info, open 
 		}
 	})
 	restorer.Replace = replace
+	return errors.Join(writeShards(ctx, restorer, info, open), progress())
+}
+
+func writeShards(ctx context.Context, restorer *redis.Restorer, info backup.Info, open backup.Opener) error {
 	for i := range info.Shards {
 		file, err := open(i)
 		if err != nil {
 			return fmt.Errorf("read backup %s: %w", info.Name, err)
 		}
 		if err := errors.Join(restorer.Restore(ctx, file), file.Close()); err != nil {
-			return final(errors.Join(err, progress())) // Restore has already retried
+			return final(err) // Restore has already retried
 		}
 	}
-	return progress()
+	return nil
 }
 
 // final marks an error as one that a retry would not change, unless it is unread.

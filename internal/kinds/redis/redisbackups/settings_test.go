@@ -115,7 +115,11 @@ func backUp(t *testing.T, from redisdata.Server) (file backup.File, dump string)
 		t.Fatal(err)
 	}
 
-	stored, err := backup.OpenChecked(ctx, dir, d.Name, backup.ServerPart.Named("cache"), func(string) (string, error) { return d.Key, nil })
+	open, err := backup.CheckStored(ctx, dir, d.Name, backup.ServerPart.Named("cache"), func(string) (string, error) { return d.Key, nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored, err := open(0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ import (
 // Source adds the Redis Cluster to backups, with all of its shards or with none.
 var Source = kind.BackupSource{
 	Save: save, Download: download, Away: away,
-	Drops: kind.Dropper{Stop: forbidWrites, Resume: allowWrites},
+	Drops: kind.Dropper{Kind: api.DropCluster, Stop: forbidWrites, Resume: allowWrites, SaveOnly: saveOnly, Undo: undo},
 	Secrets: func(ctx context.Context, c kind.Controller) (map[string]string, error) {
 		return c.ExistingSecrets(ctx, api.SecretRedisApp)
 	},
@@ -44,13 +44,28 @@ func save(ctx context.Context, c kind.Controller, d *backup.Draft) error {
 			return err
 		}
 	}
-	from := cluster{
-		look:  func() (state, error) { return look(ctx, c) },
-		open:  func(shard int) (io.ReadCloser, error) { return openShard(ctx, c, shard) },
-		after: time.After, keys: keys,
-	}
-	from.addTo(ctx, d)
+	clusterAt(ctx, c, state.copyable, keys).addTo(ctx, d)
 	return nil
+}
+
+// saveOnly also saves a cluster that only has a part of a backup, because clients may have added keys.
+func saveOnly(ctx context.Context, c kind.Controller, d *backup.Draft, _ api.Drop) error {
+	clusterAt(ctx, c, state.wholeShards, 0).addTo(ctx, d)
+	return nil
+}
+
+// shardsOf returns the shards to copy, or why there must be no copy.
+type shardsOf func(state) ([]api.ShardStatus, error)
+
+// clusterAt returns the cluster as a controller reaches it.
+func clusterAt(ctx context.Context, c kind.Controller, shards shardsOf, keys int64) cluster {
+	return cluster{
+		look:   func() (state, error) { return look(ctx, c) },
+		shards: shards,
+		open:   func(shard int) (io.ReadCloser, error) { return openShard(ctx, c, shards, shard) },
+		after:  time.After,
+		keys:   keys,
+	}
 }
 
 func forgetRestore(b *api.BackupStatus) {
@@ -65,8 +80,9 @@ func download(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
 			st, err := c.Status(ctx)
 			return state{kind.State{Deployment: c.Assigned.Deployment}, st.Backups, st.Redis}, err
 		},
-		open:  func(shard int) (io.ReadCloser, error) { return c.Shard(ctx, shard) },
-		after: c.After,
+		open:   func(shard int) (io.ReadCloser, error) { return c.Shard(ctx, shard) },
+		shards: state.copyable,
+		after:  c.After,
 	}
 	from.addTo(ctx, d)
 	return nil
@@ -74,10 +90,11 @@ func download(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
 
 // cluster is the Redis Cluster, as a controller or a user's machine reaches it.
 type cluster struct {
-	look  func() (state, error)
-	open  func(shard int) (io.ReadCloser, error)
-	after func(time.Duration) <-chan time.Time
-	keys  int64 // 0 if unknown
+	look   func() (state, error)
+	shards shardsOf
+	open   func(shard int) (io.ReadCloser, error)
+	after  func(time.Duration) <-chan time.Time
+	keys   int64 // 0 if unknown
 }
 
 // addTo copies the shards, or notes why that still fails after a failover would be done.
@@ -116,7 +133,7 @@ func (c cluster) slots() (out []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	shards, err := s.copyable()
+	shards, err := c.shards(s)
 	for _, shard := range shards {
 		out = append(out, shard.Slots)
 	}
@@ -124,12 +141,12 @@ func (c cluster) slots() (out []string, err error) {
 }
 
 // openShard reads the data of a shard, counted from 0.
-func openShard(ctx context.Context, c kind.Controller, shard int) (io.ReadCloser, error) {
+func openShard(ctx context.Context, c kind.Controller, copyable shardsOf, shard int) (io.ReadCloser, error) {
 	s, err := look(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	shards, err := s.copyable()
+	shards, err := copyable(s)
 	if err != nil {
 		return nil, err
 	}

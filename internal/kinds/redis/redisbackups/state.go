@@ -60,6 +60,9 @@ func (s state) copyable() ([]api.ShardStatus, error) {
 	if t := s.backups.Restore; halfRestored(t) {
 		return nil, backups.Lasting(onlyPart(t, "a new backup would be partial"))
 	}
+	if err := s.backups.CheckWhole(wholeCluster); err != nil {
+		return nil, backups.Lasting(err)
+	}
 	return s.wholeShards()
 }
 
@@ -114,8 +117,7 @@ func countKeys(ctx context.Context, c kind.Controller, s state) (int64, error) {
 }
 
 // inherit gives a new restore what it continues of the previous one. A cluster that only has a part of a backup stays
-// marked until a restore is complete. Otherwise a restore over keys sets no mark, because they are the users' data, and
-// need their backups.
+// marked until a restore is complete. Otherwise a restore over keys sets no mark, because it has a drop.
 func inherit(task, before *api.BackupTask, replace bool) {
 	continues := halfRestored(before) && before.Backup == task.Backup
 	task.Replace = replace || continues && before.Replace

@@ -35,6 +35,9 @@ func Copies(d api.Target, current []api.Assignment, copies []scheduler.Instance)
 				u = kind.Unit{Assignment: before[0]}
 			}
 		}
+		if d.ClosesVolume(i.Reach.Volumes...) && !units.IsHalted(u.Text) { // its volume moves
+			u.Text = units.Halt(u.Text)
+		}
 		out = append(out, u)
 	}
 	return out

@@ -29,6 +29,9 @@ func openServer(ctx context.Context, c kind.Controller, name string) (io.ReadClo
 	if one.Restoring != "" {
 		return nil, fmt.Errorf("it only has a part of backup %s", one.Restoring)
 	}
+	if err := kind.Backups.In(s.Values).CheckWhole(api.DropRedis.Named(name)); err != nil {
+		return nil, backups.Lasting(err)
+	}
 	return s.copyData(ctx, one)
 }
 
@@ -83,13 +86,18 @@ func (k *keeper) postServerData(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return k.Unavailable(ctx, err)
 	}
-	one, missing := current.servers.find(saved.Name)
-	saves := missing == nil && one.isSaved() && query.Get("replace") == "true" && query.Get("save") != "false"
+	open := func() (io.ReadCloser, error) { return io.NopCloser(r.Body), nil }
+	if query.Get("stored") == "true" {
+		if open, err = checkSaved(ctx, k.Controller, current, name, saved.Name); err != nil {
+			return err
+		}
+	}
 
-	restore := func(ctx context.Context) error { return k.restoreServer(ctx, w, r, saved) }
-	if saves {
-		err = backups.Replace(ctx, k.Controller, api.DropRedis.Named(saved.Name), restore)
-	} else {
+	subject := api.DropRedis.Named(saved.Name)
+	restore := func(ctx context.Context) error { return k.restoreServer(ctx, w, r, saved, open) }
+	if one, missing := current.servers.find(saved.Name); missing == nil && one.isSaved() && query.Get("replace") == "true" {
+		err = backups.Replace(ctx, k.Controller, backups.Replacing(r, subject, name), restore)
+	} else if err = kind.CheckOpen(current.Values, subject); err == nil {
 		err = restore(ctx)
 	}
 	if err != nil {
@@ -98,42 +106,65 @@ func (k *keeper) postServerData(w http.ResponseWriter, r *http.Request) error {
 	return httpbody.OK(w, struct{}{})
 }
 
+// opener opens the file of a server.
+type opener func() (io.ReadCloser, error)
+
 // restoreServer writes the keys that a request names.
-func (k *keeper) restoreServer(ctx context.Context, w http.ResponseWriter, r *http.Request, saved api.SavedServer) error {
+func (k *keeper) restoreServer(ctx context.Context, w http.ResponseWriter, r *http.Request, saved api.SavedServer, open opener) error {
 	current, err := look(ctx, k.Controller)
 	if err != nil {
 		return k.Unavailable(ctx, err)
 	}
-
-	query := r.URL.Query()
-	name := query.Get("backup")
-	file := r.Body
-	if query.Get("stored") == "true" {
-		if file, err = k.openSaved(ctx, k.Backups(current.Deployment), name, saved.Name); err != nil {
-			return err
-		}
-		defer file.Close()
+	file, err := open()
+	if err != nil {
+		return err
 	}
+	defer file.Close()
 
-	replace := query.Get("replace") == "true"
-	if err := k.beginServer(ctx, current, name, saved, replace); err != nil {
+	replace := r.URL.Query().Get("replace") == "true"
+	if err := k.beginServer(ctx, current, r.URL.Query().Get("backup"), saved, replace); err != nil {
 		return err
 	}
 	k.Record(r, "restore of Redis server %s requested", saved.Name)
 	return k.fillServer(ctx, saved.Name, httpbody.Reader(w, file), replace)
 }
 
-// openSaved checks the file of a server in a stored backup, and opens it.
-func (k *keeper) openSaved(ctx context.Context, store backup.Place, name, server string) (io.ReadCloser, error) {
-	file, err := backup.OpenChecked(ctx, store, name, backup.ServerPart.Named(server), k.BackupKeys(ctx))
+// checkSaved checks the file of a server in a stored backup.
+func checkSaved(ctx context.Context, c kind.Controller, s state, name, server string) (opener, error) {
+	open, err := backup.CheckStored(ctx, c.Backups(s.Deployment), name, backup.ServerPart.Named(server), c.BackupKeys(ctx))
 	if errors.Is(err, backup.ErrNoFile) {
 		return nil, noServer(server)
 	}
-	return file, err
+	return func() (io.ReadCloser, error) { return open(0) }, err
+}
+
+// undo gives a server exactly the keys that a drop has saved.
+func undo(ctx context.Context, c kind.Controller, d api.Drop) error {
+	s, one, err := findServer(ctx, c, d.Name)
+	if err != nil {
+		return err
+	}
+	var open opener
+	if d.Backup != "" { // otherwise it had no keys
+		if open, err = checkSaved(ctx, c, s, d.Backup, d.Name); err != nil {
+			return err
+		}
+	}
+
+	restorer := restorerOf(c, s, one, true)
+	if err := restorer.Flush(ctx); err != nil || open == nil {
+		return err
+	}
+	file, err := open()
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return restorer.Restore(ctx, file)
 }
 
 // beginServer records that a server gets the keys of a backup. It creates a missing server. An existing one must be empty, unless
-// the same restore has started before, or its keys may be replaced. These are the user's data, so its backups continue.
+// the same restore has started before, or its keys may be replaced. A drop then has the server.
 func (k *keeper) beginServer(ctx context.Context, s state, name string, saved api.SavedServer, replace bool) error {
 	one, err := s.servers.find(saved.Name)
 	if err != nil {
@@ -235,17 +266,17 @@ func (k *keeper) fillServer(ctx context.Context, name string, file io.Reader, re
 	if err != nil {
 		return err
 	}
-	if err := k.restorer(s, one, replace).Restore(ctx, file); err != nil {
+	if err := restorerOf(k.Controller, s, one, replace).Restore(ctx, file); err != nil {
 		return err
 	}
 	return k.setRestoring(ctx, one, "")
 }
 
-// restorer returns a Restorer that follows the primary of a server.
-func (k *keeper) restorer(s state, one server, replace bool) *redis.Restorer {
+// restorerOf returns a Restorer that follows the primary of a server.
+func restorerOf(c kind.Controller, s state, one server, replace bool) *redis.Restorer {
 	restorer := &redis.Restorer{Creds: sentinel.Manager(s.manager), Replace: replace, Restored: func(int) {}}
 	restorer.Primary = func(ctx context.Context) (string, error) {
-		s, now, err := findServer(ctx, k.Controller, one.Name)
+		s, now, err := findServer(ctx, c, one.Name)
 		if err == nil && now.Hash != one.Hash {
 			err = errors.New("another server has its name now")
 		}

@@ -2,10 +2,12 @@ package redisservers
 
 import (
 	"context"
+	"io"
 	"net/http"
 
 	"devctl/api"
 	"devctl/internal/api/httpbody"
+	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/redis"
 )
@@ -33,15 +35,6 @@ func (k *keeper) findAnswering(ctx context.Context, name string) (answering, err
 	return answering{one, s, info}, nil
 }
 
-// findOpen is findAnswering for an import, which logs in as the manager. No drop locks that user out.
-func (k *keeper) findOpen(ctx context.Context, name string) (answering, error) {
-	one, err := k.findAnswering(ctx, name)
-	if err != nil {
-		return one, err
-	}
-	return one, kind.CheckOpen(one.state.Stored(), api.DropRedis.Named(name))
-}
-
 // getUsage describes the present data of a server.
 func (k *keeper) getUsage(w http.ResponseWriter, r *http.Request) error {
 	one, err := k.findAnswering(r.Context(), r.URL.Query().Get("name"))
@@ -57,26 +50,43 @@ func (k *keeper) postImport(w http.ResponseWriter, r *http.Request) error {
 	if err := httpbody.Unlimited(w); err != nil { // a busy server takes long
 		return err
 	}
-	one, err := k.findOpen(ctx, r.URL.Query().Get("name"))
+	one, err := k.findAnswering(ctx, r.URL.Query().Get("name"))
 	if err != nil {
 		return err
 	}
 	k.Record(r, "import into Redis server %s requested", one.Name)
 
 	file := httpbody.Reader(w, r.Body)
-	if err := k.restorer(one.state, one.server, true).Restore(ctx, file); err != nil {
+	write := func(ctx context.Context) error { return k.importKeys(ctx, one, file) }
+	if one.isSaved() {
+		err = backups.Replace(ctx, k.Controller, backups.Replacing(r, api.DropRedis.Named(one.Name), ""), write)
+	} else {
+		err = write(ctx)
+	}
+	if err != nil {
 		return httpbody.Abandon(file, err)
 	}
+	return httpbody.OK(w, struct{}{})
+}
 
-	// A drop may have started meanwhile. And with an eviction policy, a full server refuses nothing.
-	after, err := k.findOpen(ctx, one.Name)
+// importKeys fails if the server has evicted keys meanwhile. With an eviction policy, a full server refuses nothing.
+func (k *keeper) importKeys(ctx context.Context, one answering, file io.Reader) error {
+	before, err := k.findAnswering(ctx, one.Name)
 	if err != nil {
 		return err
 	}
-	if evicted := evictedSince(one.info, after.info); evicted > 0 {
+	if err := restorerOf(k.Controller, one.state, one.server, true).Restore(ctx, file); err != nil {
+		return err
+	}
+
+	after, err := k.findAnswering(ctx, one.Name)
+	if err != nil {
+		return err
+	}
+	if evicted := evictedSince(before.info, after.info); evicted > 0 {
 		return kind.Refuse(http.StatusInsufficientStorage, "", "the server is full, and has evicted %d keys", evicted)
 	}
-	return httpbody.OK(w, struct{}{})
+	return nil
 }
 
 // evictedSince compares two answers of a server's primary. Another process has its own count.

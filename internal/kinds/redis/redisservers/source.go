@@ -15,7 +15,7 @@ import (
 var Source = kind.BackupSource{
 	Save: saveServers, Away: serversAway, Secrets: savedSecrets,
 	Drops: kind.Dropper{
-		Kind: api.DropRedis, Stop: lockOut, Resume: letIn, Empty: isEmpty, SaveOnly: saveOnly, Delete: deleteSaved,
+		Kind: api.DropRedis, Stop: lockOut, Resume: letIn, Empty: isEmpty, SaveOnly: saveOnly, Undo: undo, Delete: deleteSaved,
 	},
 	Download: func(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
 		addServers(ctx, d, c.Assigned.Servers, c.After, func(name string) (io.ReadCloser, error) { return c.ServerData(ctx, name) })
@@ -33,8 +33,8 @@ func saveServers(ctx context.Context, c kind.Controller, d *backup.Draft) error 
 }
 
 // saveOnly also saves a server that only has a part of a backup, because clients may have added keys.
-func saveOnly(ctx context.Context, c kind.Controller, d *backup.Draft, name string) error {
-	s, one, err := findServer(ctx, c, name)
+func saveOnly(ctx context.Context, c kind.Controller, d *backup.Draft, drop api.Drop) error {
+	s, one, err := findServer(ctx, c, drop.Name)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func serversAway(s kind.State) (out []backup.Part) {
 		}
 	}
 	for _, one := range Key.In(s.Values).Requested() {
-		if !ready[one.Service()] || one.Restoring != "" {
+		if !ready[one.Service()] || one.Restoring != "" || kind.Backups.In(s.Values).CheckWhole(api.DropRedis.Named(one.Name)) != nil {
 			out = append(out, backup.ServerPart.Named(one.Name))
 		}
 	}

@@ -39,7 +39,9 @@ func runs(d api.Target, p *scheduler.Schedule, current []api.Assignment) []kind.
 			}
 			continue
 		}
-		out = append(out, runUnit(d, i, run, service.Environment))
+		if !d.ClosesVolume(i.Reach.Volumes...) {
+			out = append(out, runUnit(d, i, run, service.Environment))
+		}
 	}
 	return out
 }

@@ -39,6 +39,7 @@ func place(d api.Target, current []api.Assignment) []kind.Unit {
 		own = all[:first]
 		copies = all[first:]
 	}
+	own = lists.Filter(own, func(i scheduler.Instance) bool { return !d.ClosesVolume(i.Reach.Volumes...) })
 
 	watchers, watching := redishost.Sentinels(d, current)
 	servers := ServersAmong(d.Services)

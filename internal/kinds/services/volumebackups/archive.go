@@ -86,9 +86,10 @@ func (n *node) export(ctx context.Context, job Job, w io.Writer) error {
 func (n *node) receiveArchive(ctx context.Context, job Job, archive io.Reader) error {
 	v := job.Volumes[0]
 	now := filepath.Join(n.dir, v.Name, top)
-	if filled, err := HasFiles(now); job.Step == Import && (filled || err != nil) {
-		const text = "the node still has the data of a deleted volume: run \"podman volume create %[1]s; podman volume rm %[1]s\" there"
-		return cmp.Or(err, fmt.Errorf(text, v.Name))
+	if job.Step == Import {
+		if err := n.checkVacant(job); err != nil {
+			return err
+		}
 	}
 
 	if err := empty(n.work(v.Name, restoring)); err != nil {

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -69,7 +68,7 @@ func TestExportAndImport(t *testing.T) {
 		t.Errorf("the top folder has the mode %o", mode)
 	}
 
-	wantError(t, n.send.Run(t.Context(), NewJob(Import, "worker-1", "copy"), sending(archive)), "still has the data")
+	wantError(t, n.send.Run(t.Context(), NewJob(Import, "worker-1", "copy"), sending(archive)), "still has files of an earlier volume")
 	files.check(t, n.top("copy"))
 
 	// tar accepts an archive that ends between two files.
@@ -140,25 +139,17 @@ func TestNoOtherJobEndsThePauseOfAnExport(t *testing.T) {
 	})
 }
 
-func TestHoldAndRelease(t *testing.T) {
+func TestAnInterruptedMoveOfTheLastReleaseIsCancelled(t *testing.T) {
 	t.Parallel()
 	n := newPlainNode(t)
-	run := func(step Step) error { return n.send.Run(t.Context(), NewJob(step, "worker-1", "data"), nil) }
-	wantError(t, run(CheckHold), "a service may have run")
-
-	if err := errors.Join(run(Hold), run(CheckHold)); err != nil {
-		t.Fatal(err)
+	rule := filepath.Join(n.unitDir, "app-app-1.service.d", "moving-data.conf")
+	for _, file := range []string{rule, filepath.Join(n.dir, "data", "moving")} {
+		must(0, errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, nil, 0o644)))
 	}
-	tree{"data/moving": ""}.check(t, n.dir)
-	tree{"app-app-1.service.d/moving-data.conf": "[Unit]\nConditionPathExists=!" + n.dir + "/data/moving\n"}.check(t, n.unitDir)
 
-	if err := run(Release); err != nil {
-		t.Fatal(err)
+	if err := n.endHolds(t.Context()); err != nil || n.did() != "start --no-block app-app-1.service" {
+		t.Errorf("it ran %q: %v", n.did(), err)
 	}
 	tree{}.check(t, n.dir)
 	tree{}.check(t, n.unitDir)
-	want := []string{"daemon-reload", "stop --job-mode=replace-irreversibly app-app-1.service", "start --no-block app-app-1.service"}
-	if got := strings.Split(n.did(), ", "); !slices.Equal(got, want) {
-		t.Errorf("it ran %q", got)
-	}
 }

@@ -37,7 +37,7 @@ func changedByJob(r *http.Request) kind.Owned {
 	job := containers.Peek[Job](r)
 	names := lists.Map(job.Volumes, func(v backup.Volume) string { return v.Name })
 	switch job.Step {
-	case Snapshot, Fetch, Stage, List, Pick, Export, CheckHold:
+	case Snapshot, Fetch, Stage, List, Pick, Export, CheckVacant:
 		return nil
 	case Import, Discard:
 		return newVolumes(names)
@@ -95,7 +95,7 @@ func (c Relay) Send(ctx context.Context, open func() (io.ReadCloser, error)) (io
 			return nil, err
 		}
 	}
-	if slices.Contains([]Step{Export, Import, Unpack, Hold, Discard}, job.Step) {
+	if slices.Contains([]Step{Export, Import, Unpack, CheckVacant, Discard}, job.Step) {
 		if err := c.awaitServer(ctx, job.Node); err != nil {
 			return nil, err
 		}
@@ -167,7 +167,9 @@ func (j *Job) complete(s kind.State) (address string, err error) {
 	switch j.Step {
 	case Snapshot:
 		j.addIdleServices(s.Deployment.Services)
+		err = j.checkPresent(s)
 	case Export:
+		err = j.checkPresent(s)
 		j.addIdleServices(s.Deployment.Services)
 		for i := range j.Users {
 			j.Users[i].Command = "" // all of them pause
@@ -185,8 +187,19 @@ func (j *Job) complete(s kind.State) (address string, err error) {
 // checkOpen fails if a drop has closed one of the volumes.
 func (j Job) checkOpen(s kind.State) error {
 	for _, v := range j.Volumes {
-		if err := kind.CheckOpen(s.Stored(), api.DropVolume.Named(v.Name)); err != nil {
+		if err := kind.CheckOpen(s.Values, api.DropVolume.Named(v.Name)); err != nil && !isCopiedTo(s, v.Name, j.Node) {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkPresent fails if a plain volume has left the job's node. It would look empty there.
+func (j Job) checkPresent(s kind.State) error {
+	for _, v := range j.Volumes {
+		node, _ := api.SplitLocation(s.Volumes[v.Name])
+		if node != "" && node != j.Node && s.Stored().Folders.Named(v.Name).Name == "" {
+			return fmt.Errorf("volume %s has moved to %s", v.Name, node)
 		}
 	}
 	return nil

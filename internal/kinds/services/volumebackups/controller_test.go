@@ -67,7 +67,7 @@ func TestJobsCheckTheOwner(t *testing.T) {
 		r := httptest.NewRequest(http.MethodPost, api.PathVolumeJob, nodejob.Body(NewJob(step, "worker-1", volume), nil))
 		return changedByJob(r).CheckChange(d, app)
 	}
-	for _, step := range []Step{Import, Unpack, Swap, Stop, Hold, Release, Discard} {
+	for _, step := range []Step{Import, Unpack, Swap, Stop, Discard} {
 		if own, other := check(step, "orders", "shop"), check(step, "orders", "wiki"); own != nil || other == nil {
 			t.Errorf("%s gives %v to the owner, and %v to another app", step, own, other)
 		}

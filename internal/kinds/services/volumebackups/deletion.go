@@ -100,13 +100,15 @@ func closedVolumes(s kind.State, closed api.StackFacts) map[string][]string {
 	return out
 }
 
-// saveOnly adds one volume to a backup.
-func saveOnly(ctx context.Context, c kind.Controller, d *backup.Draft, name string) error {
+// saveOnly adds the volumes of a drop to a backup.
+func saveOnly(ctx context.Context, c kind.Controller, d *backup.Draft, drop api.Drop) error {
 	t, err := takerOn(ctx, c)
 	if err != nil {
 		return err
 	}
-	(&adder{Taker: t, draft: d}).add(ctx, []string{name})
+	for _, volume := range drop.Subjects() {
+		(&adder{Taker: t, draft: d}).add(ctx, []string{volume.Name})
+	}
 	return nil
 }
 

@@ -39,15 +39,15 @@ func TestDeleteVolume(t *testing.T) {
 	}}
 
 	for query, want := range map[string]struct {
-		step     api.DropStep
+		noBackup bool
 		replaced bool
 		refusal  string
 	}{
-		"old":                {step: api.DropClosing},
-		"old&backup=no":      {step: api.DropClosing},
-		"old&backup=false":   {step: api.DropDeleting},
-		"old.replaced-1":     {step: api.DropClosing, replaced: true},
-		"lost":               {step: api.DropDeleting},
+		"old":                {},
+		"old&backup=no":      {},
+		"old&backup=false":   {noBackup: true},
+		"old.replaced-1":     {replaced: true},
+		"lost":               {noBackup: true},
 		"data&backup=false":  {refusal: "volume data is in use by db"},
 		"going&backup=false": {refusal: "volume going is in use by web"},
 		"shared":             {refusal: "volume shared is in use"},
@@ -64,7 +64,7 @@ func TestDeleteVolume(t *testing.T) {
 
 		var drop api.Drop
 		_ = json.Unmarshal(w.Body.Bytes(), &drop) // the comparison shows an error
-		if err != nil || drop.Step != want.step || drop.Replaced != want.replaced {
+		if err != nil || !drop.Running() || drop.NoBackup != want.noBackup || drop.Replaced != want.replaced {
 			t.Errorf("%s: %+v (%v), want %+v", query, drop, err, want)
 		}
 	}

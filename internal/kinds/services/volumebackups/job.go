@@ -28,15 +28,13 @@ const (
 	Stop     Step = "stop"     // keeps the services of a volume stopped until its answer is closed
 )
 
-// A replacement from an archive is Unpack and then Swap. A move is Hold, Export, Import, CheckHold, Discard and Release.
+// A replacement from an archive is Unpack and then Swap. A move is CheckVacant, Export, Import and Discard.
 const (
-	Export    Step = "export"     // answers with a tar archive of one volume, as of one moment
-	Import    Step = "import"     // creates a volume from an archive, unless the node has files under its name
-	Unpack    Step = "unpack"     // is Stage for an archive
-	Hold      Step = "hold"       // stops the services of volumes until Release, also across reboots
-	CheckHold Step = "check-hold" // fails if one of them may have run since
-	Release   Step = "release"    // starts them, unless they have left the node
-	Discard   Step = "discard"    // deletes volumes that the stack does not have on this node, or is deleting
+	Export      Step = "export"       // answers with a tar archive of one volume, as of one moment
+	Import      Step = "import"       // creates a volume from an archive, unless the node has files under its name
+	Unpack      Step = "unpack"       // is Stage for an archive
+	CheckVacant Step = "check-vacant" // fails if the node has such files
+	Discard     Step = "discard"      // deletes volumes that the stack does not have on this node, or is deleting
 )
 
 // Evict removes the containers of `devctl run` that mount the volumes.

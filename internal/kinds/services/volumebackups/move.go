@@ -4,110 +4,99 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path"
-	"path/filepath"
+	"io"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"devctl/api"
-	"devctl/internal/backup"
 	"devctl/internal/base/lists"
-	"devctl/units"
+	"devctl/internal/kinds/kind"
 )
 
-// mark returns the file that keeps the held services of a volume from starting, even after a reboot.
-func (n *node) mark(volume string) string { return filepath.Join(n.dir, volume, "moving") }
+// mover has the leader's steps of a move.
+var mover = kind.Mover{Prepare: prepareMove, Copy: copyGroup, Switch: switchGroup, Discard: discardCopies}
 
-// rule returns the file that makes a unit depend on that mark.
-func (n *node) rule(volume, unit string) string {
-	return filepath.Join(n.unitDir, unit+".d", "moving-"+volume+".conf")
+func prepareMove(ctx context.Context, c kind.Controller, g api.VolumeGroup) error {
+	return Sender(Relay{c}.Send).Run(ctx, NewJob(CheckVacant, g.To, g.Names...), nil)
 }
 
-// instances returns the units of the users, without the runs of tasks.
-func (j Job) instances() []string {
-	return slices.DeleteFunc(lists.Map(j.Users, func(u user) string { return u.Unit }), units.IsRun)
-}
-
-// holdFiles returns the content of each file that holds the job's services.
-func (n *node) holdFiles(job Job) map[string]string {
-	files := map[string]string{}
-	for _, v := range job.Volumes {
-		for _, unit := range job.instances() {
-			files[n.mark(v.Name)] = ""
-			files[n.rule(v.Name, unit)] = "[Unit]\nConditionPathExists=!" + n.mark(v.Name) + "\n"
+// copyGroup copies the volumes to their new node, in place of what an earlier attempt has left.
+func copyGroup(ctx context.Context, c kind.Controller, g api.VolumeGroup) error {
+	send := Sender(Relay{c}.Send)
+	if err := send.Run(ctx, NewJob(Discard, g.To, g.Names...), nil); err != nil {
+		return err
+	}
+	for _, name := range g.Names {
+		if err := send.copy(ctx, name, g.From, g.To); err != nil {
+			return fmt.Errorf("volume %s: %w", name, err)
 		}
 	}
-	return files
-}
 
-func (n *node) hold(ctx context.Context, job Job) error {
-	if len(job.instances()) == 0 {
-		return nil
-	}
-	unlock, err := n.lock(ctx, pauseLock, job.Volumes) // a stop would end the pause of a backup
-	defer unlock()
+	s, err := c.Look(ctx)
 	if err != nil {
 		return err
 	}
-
-	for file, text := range n.holdFiles(job) {
-		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
-			return fmt.Errorf("keep the services from starting: %w", err)
+	for _, group := range Groups(s.Deployment.Services, s.Volumes) {
+		if staying := lists.Without(group, g.Names); len(staying) > 0 && len(staying) < len(group) {
+			return fmt.Errorf("since the last deploy, a service also needs volume %s", staying[0])
 		}
 	}
-	if _, err := n.services.output(ctx, "systemctl", "daemon-reload"); err != nil {
+	return nil
+}
+
+// copy sends the archive of a volume from one node to another.
+func (send Sender) copy(ctx context.Context, name, from, to string) error {
+	archive, packed := io.Pipe()
+	both, ctx := errgroup.WithContext(ctx)
+	both.Go(func() error {
+		err := send.Export(ctx, NewJob(Export, from, name), packed)
+		packed.CloseWithError(err)
+		return err
+	})
+	both.Go(func() error {
+		err := send.Run(ctx, NewJob(Import, to, name), func(w io.Writer) error {
+			_, err := io.Copy(w, archive)
+			return err
+		})
+		archive.CloseWithError(err)
+		return err
+	})
+	return both.Wait()
+}
+
+// switchGroup gives the volumes their new node. Their services stay stopped until all have it.
+func switchGroup(ctx context.Context, l kind.Leader, g api.VolumeGroup) error {
+	s, err := l.Look(ctx)
+	if err != nil {
 		return err
 	}
-	stop := append([]string{"stop", "--job-mode=replace-irreversibly"}, job.instances()...)
-	_, err = n.services.output(ctx, "systemctl", stop...)
+	for _, name := range g.Names {
+		err = errors.Join(err, l.PlaceVolume(ctx, name, api.Location(g.To, s.Deployment.Disks[g.To].ID)))
+	}
 	return err
 }
 
-func (n *node) checkHold(job Job) error {
-	for file := range n.holdFiles(job) {
-		if _, err := os.Stat(file); err != nil {
-			return fmt.Errorf("a service may have run during the copy: %w", err)
-		}
-	}
-	return nil
-}
-
-// release ends a hold, and starts the services that the node still has.
-func (n *node) release(ctx context.Context, job Job) error {
-	for _, v := range job.Volumes {
-		rules, _ := filepath.Glob(n.rule(v.Name, "*")) // the pattern is valid
-		for _, file := range append(rules, n.mark(v.Name)) {
-			if err := os.RemoveAll(file); err != nil {
-				return fmt.Errorf("let the services start: %w", err)
-			}
-		}
-		for _, rule := range rules {
-			_ = os.Remove(filepath.Dir(rule)) // it fails if the unit has other rules
-		}
+// discardCopies waits for a node that is away, unless it has left the stack.
+func discardCopies(ctx context.Context, c kind.Controller, node string, names []string) error {
+	s, err := c.Look(ctx)
+	if err != nil || !kind.HasNode(s.Deployment.VolumeNodes(), node) {
+		return err
 	}
 
-	if len(job.instances()) == 0 {
+	names = lists.Filter(names, func(name string) bool { // a later move may have brought it back
+		home, _ := api.SplitLocation(s.Volumes[name])
+		return home != node
+	})
+	if len(names) == 0 {
 		return nil
 	}
-	_, err := n.services.output(ctx, "systemctl", append([]string{"start", "--no-block"}, job.instances()...)...)
-	return err
+	return Sender(Relay{c}.Send).Run(ctx, NewJob(Discard, node, names...), nil)
 }
 
-func (n *node) discard(ctx context.Context, job Job) error {
-	for _, v := range job.Volumes {
-		if _, err := n.services.output(ctx, "sh", "-c", removeScript, "sh", v.Name); err != nil {
-			return fmt.Errorf("delete volume %s: %w", v.Name, err)
-		}
-	}
-	return nil
+// isCopiedTo reports whether a move copies a volume to a node now.
+func isCopiedTo(s kind.State, name, node string) bool {
+	return slices.ContainsFunc(kind.Backups.In(s.Values).Drops, func(d api.Drop) bool {
+		return d.Step == api.DropCopying && d.Group.To == node && slices.Contains(d.Group.Names, name)
+	})
 }
-
-func (n *node) evict(ctx context.Context, job Job) error {
-	names := lists.Map(job.Volumes, func(v backup.Volume) string { return v.Name })
-	command := units.CancelAllOnce(names)
-	_, err := n.services.output(ctx, command[0], command[1:]...)
-	return err
-}
-
-// removeScript deletes the volume $1 and its work files.
-var removeScript = units.RemoveVolume(`"$1"`, false) + ` && rm -rf ` + path.Join(api.VolumesDir, workDir) + `/"$1"`

@@ -37,6 +37,9 @@ func serve(ctx context.Context, c kind.Call) error {
 		restic: restic{units.Podman, c.Args[0]}, services: services{c.Output, units.OwedFile},
 	}
 	n.dropWork(time.Now())
+	if err := n.endHolds(ctx); err != nil {
+		n.log.Warn("cannot cancel an interrupted move", "error", err)
+	}
 	go n.keepTidy(ctx)
 	return nodejob.Serve(ctx, c.Args[1], api.VolumeBackupsPort, n, c.Log)
 }
@@ -64,12 +67,8 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	switch job.Step {
 	case Unpack, Import:
-	case Hold:
-		err = n.hold(ctx, job)
-	case CheckHold:
-		err = n.checkHold(job)
-	case Release:
-		err = n.release(ctx, job)
+	case CheckVacant:
+		err = n.checkVacant(job)
 	case Evict:
 		err = n.evict(ctx, job)
 	case Discard:

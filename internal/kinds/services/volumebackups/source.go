@@ -13,7 +13,7 @@ import (
 var Source = kind.BackupSource{
 	Save: saveVolumes, Download: downloadVolumes, Away: volumesAway,
 	Routes: func(c kind.Controller) []kind.Route { return Relay{c}.Routes() },
-	Drops:  kind.Dropper{Kind: api.DropVolume, Stop: endCommands, SaveOnly: saveOnly, Delete: deleteSaved},
+	Drops:  kind.Dropper{Kind: api.DropVolume, Stop: endCommands, SaveOnly: saveOnly, Delete: deleteSaved, Moves: mover},
 }
 
 func takerOn(ctx context.Context, c kind.Controller) (Taker, error) {

@@ -32,12 +32,20 @@ export function describe(status, inventory, alarms, redisServers) {
     const copies = one.copies ?? [];
     return server("postgres", { ...one, copies, node: copies.find((copy) => copy.state === "primary")?.node }, ok("running"));
   });
-  stack.redisServers = (redisServers ?? []).map((one) => server("redis", one, one.state === "running" ? ok("running") : busy(one.state)));
+  stack.redisServers = (redisServers ?? []).map((one) => server("redis", one, redisState(stack, one)));
   stack.cluster = status.redis?.state && status.redis.state !== "none" && judge(status.redis, ofCluster(stack), ok("running"));
 
   stack.alarms = worstFirst((alarms?.firing ?? []).filter((alarm) => !alarm.silenced).map((alarm) => ({ ...alarm, state: alarmState(alarm) })));
   stack.state = withAlarms(stackState(stack), stack);
   return stack;
+}
+
+// redisState is that of a server without conditions. The servers of visitors never have any.
+function redisState({ nodes, backups }, { name, node, state }) {
+  const drop = backups?.drops?.find((d) => d.kind === "redis" && d.name === name && !["done", "failed"].includes(d.step));
+  if (drop) return busy(drop.restore ? "restoring" : "deleting");
+  if (nodes.some((one) => one.name === node && one.missing)) return bad("down");
+  return state === "running" ? ok("running") : busy(state);
 }
 
 export const about = (stack, kind, name) => stack.conditions.filter((c) => c.about === kind && c.subject === name);

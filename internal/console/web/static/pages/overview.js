@@ -5,7 +5,7 @@ import { html } from "../html.js";
 import { Apps, Databases } from "../parts/apps.js";
 import { ago, Card, code, Facts, Loaded } from "../parts/basics.js";
 import { Charts } from "../parts/charts.js";
-import { Conditions } from "../parts/conditions.js";
+import { Conditions, Operations } from "../parts/conditions.js";
 import { Zones } from "../parts/zones.js";
 import { href } from "../route.js";
 import { EventTable } from "./events.js";
@@ -36,6 +36,7 @@ export function Overview({ stack }) {
   return html`
     <h1 class="unseen">Overview</h1>
     <${Conditions} of=${stack} />
+    <${Operations} stack=${stack} />
     <${Apps} stack=${stack} />
     <${Databases} stack=${stack} />
     <${Tiles} stack=${stack} />

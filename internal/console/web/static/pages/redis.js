@@ -67,10 +67,10 @@ async function awaitDrop(drop) {
   }
   if (drop.step !== "failed") return;
   const error = new Error(`Nothing was deleted, because ${name} cannot be backed up first: ${drop.problem}`);
-  throw Object.assign(error, { hint: `\`devctl redis delete ${name} --no-backup\` deletes the data anyway.` });
+  throw Object.assign(error, { hint: `Try again. \`devctl redis delete ${name} --no-backup\` deletes the data without a backup.` });
 }
 
-function ServerActions({ server: { name, memory, replicas = 0, deleted, users, state } }) {
+function ServerActions({ server: { name, memory, replicas = 0, deleted, users, state, expires, environment } }) {
   async function resize(fields) {
     // Another user or an alarm may have changed the other value since the dialog opened.
     const edited = Object.entries(sizeOf(fields)).filter(([key, value]) => value !== { memory, replicas }[key]);
@@ -81,14 +81,16 @@ function ServerActions({ server: { name, memory, replicas = 0, deleted, users, s
   async function remove(fields) {
     if (fields.name !== name) throw new Error("The name does not match. Nothing was deleted.");
     await awaitDrop(await change("DELETE", withQuery("v1/redis", { name })));
-    location.assign(href("redis"));
+    if (location.hash === href("redis", name)) location.assign(href("redis")); // the user may have gone elsewhere
     return `Deleting ${name}.`;
   }
   const inUse = users.length > 0 && state.tone !== "bad"; // the controllers do delete a server that has lost its data
   const removal = inUse
     ? html`<p>${prose(`It is in use by ${list(users)}. First remove \`x-devctl.redis\` there, and run \`devctl deploy\`.`)}</p>`
     : html`
-      <p>This disconnects its clients, saves its keys in a backup, and deletes the server.</p>
+      <p>${expires || environment
+        ? "This deletes the server. It is in no backup, so its keys are lost."
+        : "This disconnects its clients, saves its keys in a backup, and deletes the server."}</p>
       <${Field} label="Type its name to confirm" name="name" required autocapitalize="none" />`;
   return !deleted && html`
     <${Action} role="operator" label="Resize" title="Resize ${name}" run=${resize}>

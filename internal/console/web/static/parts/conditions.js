@@ -1,6 +1,6 @@
 // What is wrong with the stack or with one thing, and what to do.
 import { session } from "../data/api.js";
-import { isTroubled, severityState, worstFirst } from "../data/states.js";
+import { busy, isTroubled, severityState, worstFirst } from "../data/states.js";
 import { html } from "../html.js";
 import { href } from "../route.js";
 import { Card, link, prose, serviceLink } from "./basics.js";
@@ -41,4 +41,11 @@ export function Conditions({ of: { name, state, conditions, groups = conditions,
       <ul class="problems">${rows.slice(0, firstRows).map(item)}</ul>
       ${rest.length > 0 && html`<details><summary>${rest.length} more</summary><ul class="problems">${rest.map(item)}</ul></details>`}
     <//>`;
+}
+
+// Operations lists the backups, restores, deletions, moves and turns that have not ended.
+export function Operations({ stack: { operations = [] } }) {
+  const row = ({ action, subject, holder, step, next }) =>
+    item({ state: busy(step), message: `The ${action} of ${subject}${holder ? ` by ${holder}` : ""}: ${step}`, next });
+  return operations.length > 0 && html`<${Card} title="Running"><ul class="problems">${operations.map(row)}</ul><//>`;
 }
