@@ -154,10 +154,15 @@ func importAndExport(t *testing.T, s *stack, c *redis.ClusterClient, total int) 
 
 // interruptAnImport sends the first keys of a file to the cache, leaves, and waits until the controllers have cleaned up.
 func interruptAnImport(t *testing.T, s *stack) {
+	controllers, err := s.dial()
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	keys, send := io.Pipe()
 	var importing sync.WaitGroup
 	importing.Go(func() {
-		if s.controllers.ImportRedis(t.Context(), "cache", func() (io.ReadCloser, error) { return keys, nil }) == nil {
+		if controllers.ImportRedis(t.Context(), "cache", func() (io.ReadCloser, error) { return keys, nil }) == nil {
 			t.Error("half of a file was imported")
 		}
 	})

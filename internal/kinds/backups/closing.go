@@ -68,7 +68,7 @@ func checkResponding(s kind.State, d api.Drop) error {
 		runsServices := n.Has(api.RoleWorker) || kind.HasNode(s.Deployment.VolumeNodes(), n.Name)
 		if !s.Live(n.Name) && (runsServices || slices.ContainsFunc(s.Assignments, isProxy)) {
 			return fmt.Errorf("%s does not respond, and may still take writes: repair or remove it, "+
-				"or run `devctl backup create` to save what there is now", n.Name)
+				"or run `devctl backup create` to save the present data", n.Name)
 		}
 	}
 	return nil

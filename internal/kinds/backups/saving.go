@@ -12,7 +12,7 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-// checkRate is no real limit, because writers wait for the check.
+// checkRate is not a real limit, because writers wait for the check.
 const checkRate = 1 << 40
 
 // takesWholeBackup reports whether a drop may save its data in an ordinary backup of the stack.

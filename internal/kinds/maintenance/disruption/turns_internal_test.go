@@ -18,7 +18,7 @@ func TestTwoCallersKeepTheQuorum(t *testing.T) {
 	}{
 		"two admins":          {Turn{Holder: "alice"}, Turn{Holder: "bob"}, "the turn of main-1 by alice"},
 		"two scripts":         {Turn{}, Turn{}, "the turn of main-1"},
-		"an update goes on":   {Turn{Holder: "alice"}, Turn{Holder: "alice"}, ""},
+		"an update continues": {Turn{Holder: "alice"}, Turn{Holder: "alice"}, ""},
 		"a script after that": {Turn{Holder: "alice"}, Turn{}, "the turn of main-1 by alice"},
 	} {
 		t.Run(name, func(t *testing.T) {
