@@ -78,6 +78,7 @@ func TestPages(t *testing.T) {
 		"other page": closesDialog,
 		"apps first": startsWithApps, "states": followsConditions, "events": hidesDetails, "releases": namesSources,
 		"overtaken": asksAgain, "server in use": explainsUse, "unsaved server": keepsUnsavedServer, "scroll": resumesLogs,
+		"operations": showsOperations, "visitor's server": warnsOfKeysWithoutBackup,
 		"search": searchesNewLines, "requests": showsRequests, "stop": followsStop, "one cause": listsCauseOnce,
 		"rollback": followsRollback, "lost reply": renamesChangedRequest,
 	} {

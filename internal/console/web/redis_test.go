@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"devctl/api"
 	"devctl/test/browser"
@@ -105,6 +106,24 @@ func keepsUnsavedServer(t *testing.T, b *browser.Browser) {
 	v.Activate("dialog [type=submit]")
 	v.Shows("Nothing was deleted, because cache cannot be backed up first: the bucket is full")
 	v.Shows("devctl redis delete cache --no-backup")
+}
+
+func showsOperations(t *testing.T, b *browser.Browser) {
+	s := healthyStack()
+	s.status.Backups.Drops = []api.Drop{{DropSubject: api.DropRedis.Named("cache"), Holder: "<i>alice", Step: api.DropSaving}}
+	s.status.Operations = s.status.Backups.Operations()
+	v := open(t, b, s, api.Viewer, desktop)
+	v.Shows("The deletion of Redis server cache by <i>alice: saving", "devctl backup cancel")
+	v.page("redis?name=cache", "deleting")
+}
+
+func warnsOfKeysWithoutBackup(t *testing.T, b *browser.Browser) {
+	s := healthyStack()
+	s.redis[0].Expires = time.Now().Add(time.Hour)
+	v := open(t, b, s, api.Operator, desktop)
+	v.page("redis?name=cache")
+	v.Activate("[aria-label='Delete cache']")
+	v.Shows("It is in no backup, so its keys are lost.")
 }
 
 func explainsUse(t *testing.T, b *browser.Browser) {
