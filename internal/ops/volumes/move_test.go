@@ -50,7 +50,7 @@ func TestAMoveFollowsTheControllers(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		err = move.Run(t.Context())
+		err = move.Run(t.Context(), stack.Show)
 		if got := strings.Join(c.started.Names, " "); got != "data log" || (err == nil) != (problem == "") {
 			t.Errorf("with the problem %q, it moves %q: %v", problem, got, err)
 		}
