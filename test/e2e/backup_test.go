@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -159,10 +158,12 @@ func interruptAnImport(t *testing.T, s *stack) {
 		t.Fatal(err)
 	}
 
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
 	keys, send := io.Pipe()
 	var importing sync.WaitGroup
 	importing.Go(func() {
-		if controllers.ImportRedis(t.Context(), "cache", func() (io.ReadCloser, error) { return keys, nil }) == nil {
+		if controllers.ImportRedis(ctx, "cache", func() (io.ReadCloser, error) { return keys, nil }) == nil {
 			t.Error("half of a file was imported")
 		}
 	})
@@ -182,7 +183,8 @@ func interruptAnImport(t *testing.T, s *stack) {
 	})
 	s.says(t, 1, "import of Redis server cache", "redis", "delete", "cache", "--yes")
 
-	send.CloseWithError(errors.New("the laptop has left"))
+	leave()
+	send.CloseWithError(ctx.Err())
 	importing.Wait()
 	s.waitStatus(t, "the import is undone", func(st api.Status) error {
 		if len(st.Operations) > 0 {
