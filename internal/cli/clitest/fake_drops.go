@@ -35,6 +35,8 @@ func (c *fakeCluster) Drop(_ context.Context, req api.DropRequest) (api.Drop, er
 
 func (c *fakeCluster) Drops(context.Context) ([]api.Drop, error) {
 	switch {
+	case c.drop.Step == "":
+		return nil, nil
 	case c.drop.Step != api.DropClosing, c.DropHangs:
 	case c.DropProblem != "":
 		c.drop.Step = api.DropFailed

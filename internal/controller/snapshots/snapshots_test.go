@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -79,7 +80,8 @@ func (l *lastKeys) SetLatest(keys snapshot.Latest) error {
 func TestLatestKeys(t *testing.T) {
 	t.Parallel()
 	s, place := controllertest.WholeState(), &lastKeys{}
-	l := &Taker{Term: &store.Term{Store: &store.Store{Keepers: kinds.Keepers(kind.Controller{})}}, Places: Places{Snapshots: place}}
+	keepers := kinds.Keepers(kind.Controller{Log: slog.New(slog.DiscardHandler)})
+	l := &Taker{Term: &store.Term{Store: &store.Store{Keepers: keepers}}, Places: Places{Snapshots: place}}
 	if err := l.SaveLatest(s); err != nil || len(place.Values) != 1 || place.Values[kind.Backups.String()] == "" {
 		t.Errorf("before the first server it stores %+v: %v", place.Latest, err)
 	}
