@@ -16,6 +16,8 @@ type Checkout struct {
 	Commit Commit `json:"commit,omitzero"`
 	// Secrets says when each secret variable was set. The controllers only keep the newest ones.
 	Secrets map[string]time.Time `json:"secrets,omitempty"`
+	// VariableFiles are the files with plain variables that it has, from the folder of its first Compose file.
+	VariableFiles []string `json:"variableFiles,omitempty"`
 	// Colleague is the Caller that has deployed it. The controllers leave it out if that one asks.
 	Colleague string `json:"colleague,omitempty"`
 }
@@ -24,6 +26,8 @@ type Checkout struct {
 const (
 	maxCheckoutSecrets = 50
 	maxSecretName      = 128
+	maxVariableFiles   = 20
+	maxFileName        = 256
 )
 
 // CheckoutIn returns the checkout in the query of a deployment, or nil if the request was not read from files.
@@ -45,6 +49,11 @@ func CheckoutIn(query url.Values) *Checkout {
 		}
 		checkout.Secrets[name] = set
 	}
+	for _, file := range query["variables"] {
+		if len(file) <= maxFileName && len(checkout.VariableFiles) < maxVariableFiles {
+			checkout.VariableFiles = append(checkout.VariableFiles, file)
+		}
+	}
 	return checkout
 }
 
@@ -60,6 +69,9 @@ func (c *Checkout) addTo(query url.Values) {
 	names := slices.SortedFunc(maps.Keys(c.Secrets), newestFirst)
 	for _, name := range names[:min(len(names), maxCheckoutSecrets)] {
 		query.Add("secret", fmt.Sprint(name, "@", c.Secrets[name].Unix()))
+	}
+	for _, file := range c.VariableFiles {
+		query.Add("variables", file)
 	}
 }
 

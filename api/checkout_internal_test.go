@@ -18,6 +18,8 @@ func TestCheckoutTravelsInAQuery(t *testing.T) {
 		"complete": {
 			Commit:  Commit{Hash: strings.Repeat("a", 40), Dirty: true, Time: day},
 			Secrets: map[string]time.Time{"TOKEN": day},
+
+			VariableFiles: []string{".env.prod", "wiki/.env.prod"},
 		},
 	} {
 		query := url.Values{}

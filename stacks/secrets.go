@@ -154,6 +154,12 @@ func (s Secret) orWithout() string {
 	return ": give a value, or leave the line out"
 }
 
+// IsIdle reports whether a secret is a password of the Redis Cluster, and the stack has none. It exists anyway.
+func (s *Spec) IsIdle(key string) bool {
+	ofCluster := []string{api.SecretRedisAdmin, api.SecretRedisReplication, api.SecretRedisCheck, api.SecretRedisApp}
+	return s.Redis.Shards == 0 && slices.Contains(ofCluster, key)
+}
+
 // FindSecret returns the secret of the stack with the given key. Its error lists the known keys.
 func (s *Spec) FindSecret(key string) (Secret, error) {
 	var keys []string

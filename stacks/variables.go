@@ -35,6 +35,30 @@ func (s *Spec) VariablesFile() string {
 	return DefaultEnvFile
 }
 
+// VariableFiles returns the VariablesFile of each Compose project, from the folder of the first Compose file. present
+// are those that this checkout has.
+func (s *Spec) VariableFiles() (present, missing []string) {
+	var projects []string
+	for i := range s.Services {
+		first, project := s.ComposeFile(i)
+		if slices.Contains(projects, project) {
+			continue
+		}
+		projects = append(projects, project)
+
+		file := filepath.Join(filepath.Dir(first), s.VariablesFile())
+		name, err := filepath.Rel(filepath.Dir(s.ComposeFiles()[0]), file)
+		switch {
+		case err != nil: // only one of the two is absolute, so it is not in the repository
+		case isFile(file):
+			present = append(present, name)
+		default:
+			missing = append(missing, name)
+		}
+	}
+	return present, missing
+}
+
 func secretsName(stack string) string { return "Pulumi." + stack + ".secrets" }
 
 // SecretsFile returns the readable path of the file with a stack's secret variables.

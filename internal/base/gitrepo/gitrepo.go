@@ -26,6 +26,7 @@ type Files struct {
 type repository struct {
 	tracked     func() (map[string]string, error) // Git's modes by path
 	untracked   func() (map[string]string, error) // without what Git ignores
+	ignored     func() (map[string]string, error) // an ignored folder stands for its content
 	large       func() (map[string]string, error) // in Git LFS
 	trustsModes func() bool
 	hasModules  bool
@@ -95,6 +96,7 @@ func open(top string) *repository {
 	return &repository{
 		tracked:    once("--stage"),
 		untracked:  once("--others", "--exclude-standard"),
+		ignored:    once("--others", "--exclude-standard", "--ignored", "--directory"),
 		large:      once(":(attr:filter=lfs)"),
 		hasModules: exists(filepath.Join(top, ".gitmodules")),
 		trustsModes: sync.OnceValue(func() bool {
@@ -143,6 +145,27 @@ func (f *Files) Ignores(file string) (bool, error) {
 	untracked, err := r.untracked()
 	_, found := untracked[file]
 	return !found, err
+}
+
+// Untracked returns the paths in a folder that Git does not track. It does not look into the folders that Git ignores,
+// such as node_modules.
+func (f *Files) Untracked(folder string) (paths []string, _ error) {
+	r := f.at(folder)
+	if r == nil {
+		return nil, nil
+	}
+	for _, read := range []func() (map[string]string, error){r.untracked, r.ignored} {
+		found, err := read()
+		if err != nil {
+			return nil, err
+		}
+		for path := range found {
+			if strings.HasPrefix(path, folder+"/") {
+				paths = append(paths, path)
+			}
+		}
+	}
+	return paths, nil
 }
 
 // withMode is a file with another mode than its file system says.

@@ -3,6 +3,7 @@ package deploycmd_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,3 +75,21 @@ func TestOwnAmendedCommitPasses(t *testing.T) {
 		w.Run(command...).Want(t, 0, "warning: this replaces commit "+first.String()+" of bob")
 	})
 }
+
+func TestLackingVariablesStop(t *testing.T) {
+	t.Parallel()
+	eachWay(t, oldVolume, func(t *testing.T, w *clitest.World, command []string) {
+		w.Write("stacks/Pulumi.local.yaml", clitest.LocalSpec+"  devctl:services: [team.yaml]\n  devctl:envFile: .env.own\n")
+		w.Cluster.Checkout = api.Checkout{VariableFiles: []string{".env.own"}}
+
+		w.Run(command...).Want(t, 1, "runs with the variables of .env.own, and this checkout lacks that file", "git add -f")
+		wantUntouched(t, w)
+
+		w.Write("stacks/.env.own", "STORAGE=s3")
+		w.Run(command...).Want(t, 0)
+		if sent := lastCheckout(w).VariableFiles; !slices.Equal(sent, []string{".env.own"}) {
+			t.Errorf("the stack learns of %q", sent)
+		}
+	})
+}
+

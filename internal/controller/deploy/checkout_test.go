@@ -39,8 +39,8 @@ func TestCheckoutFollowsWhatRuns(t *testing.T) {
 		}
 	}
 
-	deploy("alice", "1", "image:1", "")
-	expect("after an own deployment", api.Checkout{Commit: commit("1")})
+	deploy("alice", "1", "image:1", "&variables=.env.prod")
+	expect("after an own deployment", api.Checkout{Commit: commit("1"), VariableFiles: []string{".env.prod"}})
 
 	deploy("bob", "2", "image:2", "&secret=TOKEN@1800000000")
 	secrets := map[string]time.Time{"TOKEN": time.Unix(1_800_000_000, 0)}

@@ -12,7 +12,13 @@ import (
 
 // Deployed returns what the stack keeps of the checkout from which a caller has deployed services.
 func Deployed(checkout api.Checkout, caller string, services []api.Service) *state.Checkout {
-	return &state.Checkout{Commit: checkout.Commit, Secrets: checkout.Secrets, Caller: caller, Version: versionOfAll(services)}
+	return &state.Checkout{
+		Commit:        checkout.Commit,
+		Secrets:       checkout.Secrets,
+		VariableFiles: checkout.VariableFiles,
+		Caller:        caller,
+		Version:       versionOfAll(services),
+	}
 }
 
 func versionOfAll(services []api.Service) string {
@@ -40,7 +46,7 @@ func Running(ctx context.Context, db *store.Store, s state.State, caller string)
 		last.Caller = source.Caller
 	}
 
-	checkout := api.Checkout{Commit: last.Commit, Secrets: last.Secrets}
+	checkout := api.Checkout{Commit: last.Commit, Secrets: last.Secrets, VariableFiles: last.VariableFiles}
 	if last.Caller != caller {
 		checkout.Colleague = last.Caller
 	}

@@ -142,6 +142,8 @@ type Checkout struct {
 	Secrets map[string]time.Time `json:"secrets,omitempty"`
 	Caller  string               `json:"caller,omitempty"`
 	Version string               `json:"version"` // of all services that it has deployed
+
+	VariableFiles []string `json:"variableFiles,omitempty"`
 }
 
 // Trials has an entry for each environment, by its name.

@@ -23,7 +23,7 @@ func (own Services) commit() api.Commit {
 	return own.Head()
 }
 
-// checkNotOlder refuses files that would undo a commit or a newer secret, and otherwise says how new they are.
+// checkNotOlder refuses files that would undo a commit, a newer secret or a file with variables, and otherwise says how new they are.
 // It warns of other work that they replace.
 func (d Deploy) checkNotOlder(running api.Checkout) (*api.Checkout, error) {
 	file, err := secretfile.Read(d.Spec.SecretsFile())
@@ -44,6 +44,9 @@ func (d Deploy) checkNotOlder(running api.Checkout) (*api.Checkout, error) {
 	}
 
 	checkout := &api.Checkout{Commit: d.Services.commit(), Secrets: map[string]time.Time{}}
+	if d.Spec.Facts().Remote || d.Spec.VariablesFile() != stacks.DefaultEnvFile { // on a laptop, .env is optional
+		checkout.VariableFiles, _ = d.Spec.VariableFiles()
+	}
 	for name, entry := range file.Entries {
 		checkout.Secrets[name] = entry.Set
 	}
@@ -89,6 +92,12 @@ func (own Services) refuseOlder(spec *stacks.Spec, file secretfile.File, running
 		err := fmt.Errorf("stack %q runs a newer value of %s%s, and %s lacks it",
 			spec.Stack, strings.Join(names, ", "), by, file.Path)
 		return ops.WithNext(err, "get the latest version of that file, which may not be committed yet; to undo the change, "+allow)
+	}
+
+	_, missing := spec.VariableFiles()
+	if file, lost := lists.Find(missing, func(file string) bool { return slices.Contains(running.VariableFiles, file) }); lost {
+		err := fmt.Errorf("stack %q runs with the variables of %s%s, and this checkout lacks that file", spec.Stack, file, by)
+		return ops.WithNext(err, "commit it with `git add -f` in the clone that has it; to deploy without its variables, "+allow)
 	}
 	return nil
 }
