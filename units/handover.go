@@ -24,6 +24,13 @@ func (s Service) Yielding(c Command, limit time.Duration) Service {
 	return s
 }
 
+// Units that hold up a shutdown, in this order.
+const (
+	HandoverName = "devctl-handover.service"
+	// ShutdownName stops the services. The agent starts it without a file.
+	ShutdownName = "devctl-shutdown.service"
+)
+
 // Handover returns the unit that holds up the shutdown of a server. It starts after all others, so it stops first.
 func Handover() Unit {
 	return Service{
@@ -32,13 +39,14 @@ func Handover() Unit {
 		After:         []string{"multi-user.target"},
 		kind:          "oneshot", remainAfterExit: true,
 		Start: Command{"/bin/true"},
-	}.Yielding(Command{api.Daemon, "hand-over"}, LeaveTime+HandoverTime).Unit("devctl-handover.service")
+	}.Yielding(Command{api.Daemon, "hand-over"}, LeaveTime+HandoverTime).Unit(HandoverName)
 }
 
-// BeforeHandover returns a drop-in that lets a new unit stop after the Handover. systemd orders each enabled unit like
-// this, but only from its next reload. dir has the unit's file.
-func BeforeHandover(dir, unit string) api.File {
-	return api.File{Path: path.Join(dir, unit+".d", "order.conf"), Mode: 0o644, Content: "[Unit]\nBefore=multi-user.target\n"}
+// BeforeShutdown returns a drop-in that lets a new unit wait for those that hold up a shutdown. systemd orders each enabled unit
+// before the target, but only from its next reload. dir has the unit's file.
+func BeforeShutdown(dir, unit string) api.File {
+	const order = "[Unit]\nBefore=multi-user.target " + ShutdownName + "\n"
+	return api.File{Path: path.Join(dir, unit+".d", "order.conf"), Mode: 0o644, Content: order}
 }
 
 // Files that override the owner's settings for unattended-upgrades. apt reads its folder in alphabetical order, and the

@@ -23,6 +23,7 @@ import (
 	"devctl/internal/agent/oomwatch"
 	"devctl/internal/agent/readiness"
 	"devctl/internal/agent/stopkills"
+	"devctl/internal/agent/stoporder"
 	"devctl/internal/base/liveness"
 	"devctl/internal/base/wake"
 	"devctl/internal/etcd/discovery"
@@ -149,6 +150,9 @@ func (a *agent) runParts(ctx context.Context, owned map[string]applied, certific
 	}
 
 	// Run the assigned units.
+	if err := a.systemd.orderShutdown(ctx, node); err != nil {
+		a.Log.Warn("a shutdown will stop services and their databases together", "error", err)
+	}
 	desired := make(chan assigned)
 	g.Go(func() error { return a.followAssignments(ctx, desired) })
 	g.Go(func() error { return a.newReconciler(node, owned).run(ctx, desired) })
@@ -222,8 +226,13 @@ func (a *agent) secret(ctx context.Context, name string) (string, error) {
 
 // followAssignments passes the node's assignments to the board and to the reconciler, until ctx ends.
 func (a *agent) followAssignments(ctx context.Context, desired chan<- assigned) error {
+	order := stoporder.Order{}
 	changed := func(all map[string]api.Assignment, revision int64) {
 		a.board.setDesired(all)
+		if err := saveStopOrder(order, all); err != nil {
+			a.Log.Warn("cannot save the order for a shutdown", "error", err)
+		}
+
 		select {
 		case desired <- assigned{all, revision}:
 		case <-ctx.Done():

@@ -90,7 +90,7 @@ func (r *reconciler) planInstall(b *batch, unit string, state unitState) {
 	if (wasOwned || state.Known) && (unfinished || onDisk != r.desired[unit].Text) {
 		b.reload = true
 	}
-	if unfinished && r.handsOver() && !comesAndGoes(unit) { // see units.BeforeHandover
+	if unfinished && waitsWithAllUnits(r.node) && !comesAndGoes(unit) { // see units.BeforeShutdown
 		b.reload = true
 	}
 	b.activate[unit], owned.Renews = r.activation(r.desired[unit], owned, onDisk, state)
@@ -285,8 +285,8 @@ func (r *reconciler) write(unit string, stale []string) error {
 		}
 	}
 
-	if r.handsOver() && comesAndGoes(unit) {
-		if err := writeFile(units.BeforeHandover(r.unitDir, unit)); err != nil {
+	if comesAndGoes(unit) {
+		if err := writeFile(units.BeforeShutdown(r.unitDir, unit)); err != nil {
 			return err
 		}
 	}
@@ -303,7 +303,7 @@ func (r *reconciler) remove(ctx context.Context, unit string, owned applied) err
 		}
 	}
 
-	for _, path := range append(slices.Clone(owned.Files), units.BeforeHandover(r.unitDir, unit).Path, unitFile) {
+	for _, path := range append(slices.Clone(owned.Files), units.BeforeShutdown(r.unitDir, unit).Path, unitFile) {
 		if err := removeFile(path); err != nil {
 			return err
 		}
@@ -312,9 +312,6 @@ func (r *reconciler) remove(ctx context.Context, unit string, owned applied) err
 	r.forwarding.Forget(unit)
 	return errors.Join(r.readiness.Forget(unit), r.systemd.forget(ctx, unit))
 }
-
-// handsOver reports whether a shutdown of the node waits for other servers to take over.
-func (r *reconciler) handsOver() bool { return r.node.Platform.Facts().Installed }
 
 // comesAndGoes reports whether each deployment has such units. They must not cost a reload of systemd.
 func comesAndGoes(unit string) bool { return api.IsInstance(unit) || units.IsImage(unit) }

@@ -23,12 +23,17 @@ func (s *systemd) launch(ctx context.Context, unit string, argv ...string) error
 // startTransient runs a program in a unit without a file, unless that unit still runs. argv must not have a script: systemd 252
 // garbles characters such as ; when it reloads.
 func (s *systemd) startTransient(ctx context.Context, unit string, argv []string, properties ...dbus.Property) error {
+	return s.startTransientIn(ctx, "fail", unit, argv, properties...)
+}
+
+// startTransientIn is startTransient with a job mode of systemd.
+func (s *systemd) startTransientIn(ctx context.Context, mode, unit string, argv []string, properties ...dbus.Property) error {
 	properties = append(properties,
 		dbus.PropExecStart(argv, false),
 		dbus.Property{Name: "CollectMode", Value: godbus.MakeVariant("inactive-or-failed")},
 	)
 	return s.call(ctx, "start "+unit, func(ctx context.Context, c *dbus.Conn) error {
-		_, err := c.StartTransientUnitContext(ctx, unit, "fail", properties, nil)
+		_, err := c.StartTransientUnitContext(ctx, unit, mode, properties, nil)
 		if refusal, ok := errors.AsType[godbus.Error](err); ok && refusal.Name == "org.freedesktop.systemd1.UnitExists" {
 			return nil
 		}

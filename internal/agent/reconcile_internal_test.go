@@ -194,7 +194,7 @@ func TestDeploymentNeedsNoReload(t *testing.T) {
 	web := api.Assignment{Unit: "app-web-1.service", Text: "[Unit]\n", Hash: "w1"}
 	b.assign(image, web)
 	b.expect("new", "enable "+web.Unit, "enable "+image.Unit, "restart "+image.Unit, "restart "+web.Unit)
-	if got := b.read("systemd", web.Unit+".d", "order.conf"); !strings.Contains(got, "Before=multi-user.target") {
+	if got := b.read("systemd", web.Unit+".d", "order.conf"); !strings.Contains(got, "Before=multi-user.target devctl-shutdown.service") {
 		t.Errorf("the instance has the drop-in %q", got)
 	}
 

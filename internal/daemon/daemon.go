@@ -24,6 +24,7 @@ import (
 	"devctl/internal/agent/disks"
 	"devctl/internal/agent/loopwatch"
 	"devctl/internal/agent/oldlogs"
+	"devctl/internal/agent/stoporder"
 	"devctl/internal/base/failures"
 	"devctl/internal/base/version"
 	"devctl/internal/controller"
@@ -52,6 +53,7 @@ Runs on the nodes of a stack, as systemd units that come with the machine:
   fence UNIT COMMAND...
                 start a singleton, and confirm that no other node may run it (workers)
 ` + usageOfKinds() + `  ended UNIT    decide when systemd starts a unit again that has just ended
+  stop-services stop the services in their order, if the node shuts down
   check-snippets
                 wait until the units of the Butane snippets stay up
   old-logs JSON print the requested lines that the journal has deleted
@@ -132,6 +134,10 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		}
 	case "ended":
 		run = func(ctx context.Context, get getter, log *slog.Logger) error { return ended(ctx, args[1], get, log) }
+	case "stop-services":
+		run = func(ctx context.Context, get getter, log *slog.Logger) error {
+			return stoporder.StopServices(ctx, newCall(nil, get, log))
+		}
 	case "old-logs":
 		run = func(ctx context.Context, _ getter, _ *slog.Logger) error {
 			var req api.LogsRequest

@@ -2,11 +2,14 @@ package rehearsal
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"devctl/api"
+	"devctl/test/program"
 	"devctl/test/rehearsal/machine"
 )
 
@@ -187,12 +190,42 @@ func (s *shop) rebootTheOnlyServer() {
 	s.wantRefusal(said, err, "main-1: no other server can run its services", "--yes")
 
 	s.shipLogs()
+	checkJob := s.startJob()
 	awaitEarlierLine := s.writeLogLine("main-1")
 	s.must("reboot")
 	s.Sh(server, "test ! -e /run/before-reboot")
 	awaitLaterLine := s.writeLogLine("main-1")
 	awaitEarlierLine()
 	awaitLaterLine()
+	checkJob()
+}
+
+const workerService = `  worker:
+    build: worker
+    depends_on: [web]
+    environment: {NEEDS: "http://web:8080"}
+    stop_grace_period: 1m
+    x-devctl: {postgres: shop, singleton: true}
+`
+
+// startJob deploys a singleton whose job needs PostgreSQL and another service after SIGTERM. The result checks that it has finished
+// one, and removes it.
+func (s *shop) startJob() (check func()) {
+	dir := filepath.Join(s.Dir, "worker")
+	program.Must(s.T, "env", "CGO_ENABLED=0", "go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "app"), "./testdata/worker/main.go")
+	s.Write("worker/Dockerfile", "FROM scratch\nCOPY app /\nENTRYPOINT [\"/app\"]\n")
+	before := s.composeFile()
+	s.Write("compose.yaml", before+workerService)
+	s.must("deploy")
+
+	return func() {
+		if said := s.must("logs", "worker"); !strings.Contains(said, "the job is done") {
+			s.T.Errorf("the worker has not finished its job:\n%s", said)
+		}
+		s.Write("compose.yaml", before)
+		s.Check(os.RemoveAll(dir))
+		s.must("deploy")
+	}
 }
 
 func primaryNode(st api.Status) string {

@@ -65,6 +65,8 @@ func (m Machine) stopAll(ctx context.Context, r record, user io.Writer) error {
 	if err := m.retire(ctx, []string{units.AgentName}); err != nil { // it would start the others again
 		return err
 	}
+	_ = m.systemctl(ctx, "stop", units.ShutdownName) // it only exists if the agent has run since the boot
+
 	deployed, err := m.deployedUnits()
 	if err != nil {
 		return err
