@@ -15,7 +15,7 @@ import (
 	"devctl/units"
 )
 
-// How long a shutdown waits for the services before it stops their databases too.
+// How long a shutdown waits for the services before everything stops at once.
 const (
 	// serverStopTime is less than a maintenance waits for its server. systemd forces a reboot after 30 minutes.
 	serverStopTime = 15 * time.Minute

@@ -52,16 +52,16 @@ func Of(assigned map[string]api.Assignment) Order {
 // ofUser reports whether a unit runs a service or a task from a Compose file.
 func ofUser(unit string) bool { return units.IsFromCompose(unit) || units.IsRun(unit) }
 
-// Steps returns the units of users' services in groups that stop one after another. Managed databases are not among them.
+// Steps returns instances in groups that stop one after another. The members of managed databases are last.
 func (o Order) Steps(running []string) (steps [][]string) {
-	left := lists.Filter(running, ofUser)
+	left := lists.Filter(running, api.IsInstance)
 	for len(left) > 0 {
 		needed := func(unit string) bool {
 			return slices.ContainsFunc(left, func(client string) bool { return o.needs(client, unit) })
 		}
 		later := lists.Filter(left, needed)
 		if len(later) == len(left) { // two versions have opposite dependencies
-			return append(steps, left)
+			later = lists.Filter(left, func(unit string) bool { return !ofUser(unit) })
 		}
 
 		steps = append(steps, lists.Filter(left, func(unit string) bool { return !slices.Contains(later, unit) }))
@@ -72,6 +72,10 @@ func (o Order) Steps(running []string) (steps [][]string) {
 
 // needs reports whether one unit may need another until it has stopped.
 func (o Order) needs(clientUnit, serverUnit string) bool {
+	if !ofUser(clientUnit) || !ofUser(serverUnit) {
+		return ofUser(clientUnit)
+	}
+
 	client, _ := units.InstanceOf(clientUnit)
 	server, _ := units.InstanceOf(serverUnit)
 	return slices.Contains(o[client].DependsOn, server) || o[server].isStore() && !o[client].isStore()
@@ -80,7 +84,7 @@ func (o Order) needs(clientUnit, serverUnit string) bool {
 // isStore reports whether a service looks like a database, which others often use without depends_on.
 func (s Service) isStore() bool { return s.HasVolume && len(s.DependsOn) == 0 }
 
-// StopServices stops the services of a node that shuts down. It does nothing at other times.
+// StopServices stops the services and the databases of a node that shuts down. It does nothing at other times.
 func StopServices(ctx context.Context, c kind.Call) error {
 	if stopping, err := c.ShutsDown(ctx); !stopping {
 		return err

@@ -33,11 +33,11 @@ func TestSteps(t *testing.T) {
 			assigned: map[string]api.Assignment{"app-web-1.service": instance(), "app-worker-1.service": instance("elsewhere")},
 			want:     "[[app-web-1.service app-worker-1.service]]",
 		},
-		"managed databases and proxies are left to systemd": {
+		"managed databases are last, and proxies are left to systemd": {
 			assigned: map[string]api.Assignment{
 				"app-worker-1.service": instance(), "app-jobs_redis-1.service": withVolume(instance()), "services-proxy.service": {},
 			},
-			want: "[[app-worker-1.service]]",
+			want: "[[app-worker-1.service] [app-jobs_redis-1.service]]",
 		},
 		"a chain, with two versions and a task": {
 			assigned: map[string]api.Assignment{
@@ -56,8 +56,9 @@ func TestSteps(t *testing.T) {
 		"a cycle": {
 			assigned: map[string]api.Assignment{
 				"app-a-1.service": instance("b"), "app-b-1.service": instance("a"), "app-c-1.service": instance("a"),
+				"app-shop_postgres-1.service": instance(),
 			},
-			want: "[[app-c-1.service] [app-a-1.service app-b-1.service]]",
+			want: "[[app-c-1.service] [app-a-1.service app-b-1.service] [app-shop_postgres-1.service]]",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
