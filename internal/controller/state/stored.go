@@ -67,6 +67,7 @@ type Runs struct {
 	Last      map[string]api.RunResult `json:"last,omitempty"`      // by service
 	Succeeded map[string]string        `json:"succeeded,omitempty"` // by service: the version of the last run that did
 	Calls     []kind.TaskCall          `json:"calls,omitempty"`
+	Pauses    []api.Pause              `json:"pauses,omitempty"`
 }
 
 // Tick is the time until which a schedule was obeyed.
