@@ -98,7 +98,9 @@ func (s *imageSource) ImageStore(architecture string) (serviceimages.Store, erro
 		return nil, err
 	}
 	docker.Architecture = architecture
-	docker.Daemon = filepath.Join(host.BinDir(s.sess.Getenv), images.DaemonBinary)
+	docker.Daemon = func(processor string) string {
+		return filepath.Join(host.MachineDir(host.BinDir(s.sess.Getenv), processor), images.DaemonBinary)
+	}
 	return struct {
 		*localcloud.Cloud
 		*registry.Client

@@ -223,7 +223,8 @@ func (c *buildCall) addFiles(ctx context.Context, private, text string, b images
 
 // environ returns the environment of Docker's own program when it gets images for services.
 func (e *Engine) environ() []string {
-	env := append(os.Environ(), "DOCKER_HOST="+e.API.DaemonHost()) // its current context may be another engine
+	// The user's current context may be another engine, and another builder would keep the image for itself.
+	env := append(os.Environ(), "DOCKER_HOST="+e.API.DaemonHost(), "BUILDX_BUILDER=")
 	if e.Architecture == "" {
 		return env
 	}

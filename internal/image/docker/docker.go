@@ -39,8 +39,8 @@ type Engine struct {
 	// Architecture, if set, is the processor type of the machines that run services, for example amd64. Their images are
 	// pulled and built for it. By default it is this machine's.
 	Architecture string
-	// Daemon is the file of a devctld for the engine's processor. Only an engine on another machine needs it, for its tunnel.
-	Daemon string
+	// Daemon returns the file of a devctld for a processor. Only an engine on another machine needs it, for its tunnel.
+	Daemon func(architecture string) string
 
 	port       port
 	leases     []string             // of LeaseImages
@@ -66,6 +66,10 @@ func (e *Engine) Stopped() bool {
 // Connect returns the Docker engine in the environment (DOCKER_HOST and related variables), or the
 // default one. If that has no socket, it takes the engine of Docker's current context. It sends no request yet.
 func Connect(opts ...client.Opt) (*Engine, error) {
+	if strings.HasPrefix(os.Getenv(client.EnvOverrideHost), "ssh://") {
+		return nil, errors.New("connect to Docker: devctl cannot use ssh:// in DOCKER_HOST; " +
+			"forward the socket with `ssh -N -L FILE:" + Socket + " HOST`, and set DOCKER_HOST=unix://FILE")
+	}
 	if host := contextHost(); host != "" {
 		opts = append([]client.Opt{client.WithHost(host)}, opts...)
 	}

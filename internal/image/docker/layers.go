@@ -25,7 +25,8 @@ func (e *Engine) ImageLayers(ctx context.Context, ref string) ([]string, error) 
 // ReadLayers returns images with those of their layers that are not stored. Names of the same image share an entry. meter
 // gets all that Docker sends. The caller closes the result.
 //
-// `docker save` always reads all layers, while a push skips those that a registry has. So devctl acts as that registry.
+// `docker save` always reads all layers, while a push skips those that a registry has. So devctl acts as that registry,
+// wherever Docker can reach it.
 func (e *Engine) ReadLayers(ctx context.Context, refs []string, stored map[string]bool, meter io.Writer) (_ *layers.Archive, err error) {
 	limited, cancel := context.WithTimeout(ctx, pushTimeout)
 	defer cancel()
@@ -36,14 +37,12 @@ func (e *Engine) ReadLayers(ctx context.Context, refs []string, stored map[strin
 		}
 	}()
 
-	address, err := e.openPort(ctx)
-	if err != nil {
-		return nil, err
-	}
 	from := pusher{engine: e, receiver: newReceiver(archive, meter), stored: stored}
-	repository, stop := e.port.serve(from.receiver.routes())
-	defer stop()
-	from.name = address + "/" + repository + ":" + pushedTag
+	if address, err := e.openPort(ctx); err == nil { // an engine may forbid the tunnel
+		repository, stop := e.port.serve(from.receiver.routes())
+		defer stop()
+		from.name = address + "/" + repository + ":" + pushedTag
+	}
 
 	var ids []string // of archive.Images
 	for _, ref := range refs {
@@ -71,31 +70,39 @@ const pushTimeout = 6 * TransferTimeout
 type pusher struct {
 	engine   *Engine
 	receiver *receiver
-	name     string // of an image during its push
+	name     string // of an image during its push; empty if Docker cannot push
 	stored   map[string]bool
 }
 
 // add adds an image to the receiver's archive.
 func (p pusher) add(ctx context.Context, ref string, found client.ImageInspectResult) error {
-	archive := p.receiver.archive
-	config, err := p.read(ctx, ref, found)
+	if p.name == "" {
+		return p.export(ctx, ref)
+	}
 
+	config, err := p.read(ctx, ref, found)
 	// Before Docker 27, the containerd store cannot push an image that it has pulled for one of several processors.
 	if err != nil && missingContent.MatchString(err.Error()) && !p.choosesPlatform() {
-		err = archive.Add(func(w io.Writer) error {
-			return p.engine.Export(ctx, []string{ref}, io.MultiWriter(w, p.receiver.meter))
-		})
-		if err == nil {
-			archive.Images[len(archive.Images)-1].Names = []string{ref}
-		}
-		return err
-	}
-	if err != nil {
+		return p.export(ctx, ref)
+	} else if err != nil {
 		return withIncompleteHint(err)
 	}
 
+	archive := p.receiver.archive
 	archive.Images = append(archive.Images, layers.Image{Names: []string{ref}, Config: config, Layers: found.RootFS.Layers})
 	return nil
+}
+
+// export adds an image with all of its layers.
+func (p pusher) export(ctx context.Context, ref string) error {
+	archive := p.receiver.archive
+	err := archive.Add(func(w io.Writer) error {
+		return p.engine.Export(ctx, []string{ref}, io.MultiWriter(w, p.receiver.meter))
+	})
+	if err == nil {
+		archive.Images[len(archive.Images)-1].Names = []string{ref}
+	}
+	return err
 }
 
 // read adds the new layers of an image to the receiver's archive, and returns its config.

@@ -4,6 +4,7 @@ import (
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -75,6 +76,7 @@ func TestOnlyNewLayersLeaveAnotherMachine(t *testing.T) {
 
 			testReadLayers(t, e)
 			testPulledImage(t, e)
+			testWithoutTunnel(t, e.For(""))
 
 			check(t, e.Close())
 			poll.Until(t, "the tunnel is gone", func() error {
@@ -150,6 +152,38 @@ func testReadLayers(t *testing.T, e *Engine) {
 	check(t, err)
 	if len(after.RepoTags) != 1 || slices.ContainsFunc(after.RepoDigests, func(name string) bool { return strings.HasPrefix(name, "127.") }) {
 		t.Errorf("the image has the names %v %v", after.RepoTags, after.RepoDigests)
+	}
+}
+
+// testWithoutTunnel gives an engine a program that it cannot run.
+func testWithoutTunnel(t *testing.T, e *Engine) {
+	dir := t.TempDir()
+	foreign := filepath.Join(dir, "foreign")
+	check(t, os.WriteFile(foreign, []byte("for another processor"), 0o755))
+	e.Daemon = func(string) string { return foreign }
+	defer e.port.close()
+
+	ref := images.ServicesRepository + "lclayers:whole"
+	check(t, e.buildImage(t.Context(), ref, images.Build{Context: dir, Inline: "FROM scratch\nCOPY foreign /\n"}))
+	archive, err := e.ReadLayers(t.Context(), []string{ref}, nil, io.Discard)
+	check(t, err)
+	defer archive.Close()
+	if added, size := archive.Missing(nil); e.port.err == nil || len(added) != 1 || size == 0 {
+		t.Errorf("with the port's error %v, Docker has sent the layers %v", e.port.err, added)
+	}
+}
+
+// TestAnotherBuilderIsIgnored names a builder that does not exist, so the build only works without it.
+func TestAnotherBuilderIsIgnored(t *testing.T) {
+	t.Setenv("BUILDX_BUILDER", "other")
+	e := connect(t)
+	defer e.Close()
+
+	ref := images.ServicesRepository + "lcbuilder:1"
+	check(t, e.buildImage(t.Context(), ref, images.Build{Context: t.TempDir(), Inline: "FROM scratch\nLABEL built=here\n"}))
+	output, err := dockerOutput(t.Context(), "printenv", e.environ(), "BUILDX_BUILDER") // also without buildx
+	if err := errors.Join(err, e.removeTag(t.Context(), ref)); err != nil || strings.TrimSpace(output) != "" {
+		t.Errorf("Docker gets the builder %q: %v", output, err)
 	}
 }
 
@@ -262,7 +296,7 @@ exec dockerd --config-file=/shared/daemon.json --host=unix:///shared/sock --grou
 
 	e, err := Connect(client.WithHost("unix://" + filepath.Join(dir, "sock")))
 	check(t, err)
-	e.Daemon = program.Built(t, images.DaemonBinary)
+	e.Daemon = func(string) string { return program.Built(t, images.DaemonBinary) }
 	poll.Until(t, "the other Docker answers", func() error {
 		_, err := e.API.Ping(t.Context(), client.PingOptions{})
 		return err

@@ -68,10 +68,9 @@ func (e *Engine) openPort(ctx context.Context) (address string, _ error) {
 	p.opening.Do(func() {
 		p.server.Handler = p
 		p.server.ReadHeaderTimeout = time.Minute
-		p.err = e.Call(context.WithoutCancel(ctx), "open a port for Docker", func(ctx context.Context) (err error) {
-			p.address, err = e.listen(ctx)
-			return err
-		})
+		limited, cancel := context.WithTimeout(ctx, TransferTimeout) // the tunnel's program may cross a slow line
+		defer cancel()
+		p.address, p.err = e.listen(limited)
 	})
 	return p.address, p.err
 }
@@ -94,6 +93,9 @@ func (e *Engine) listen(ctx context.Context) (address string, _ error) {
 	_, _ = e.API.DistributionInspect(ctx, here.Addr().String()+"/"+probe, anonymous) // it fails in both cases
 	if arrived.Load() {
 		return here.Addr().String(), nil
+	}
+	if e.Daemon == nil {
+		return "", errors.New("the engine cannot reach this machine")
 	}
 
 	there, address, err := e.openTunnel(ctx)
@@ -151,9 +153,14 @@ func (e *Engine) openTunnel(ctx context.Context) (_ net.Listener, address string
 
 // tunnelImage returns the tunnel's image. If Docker lacks it, it takes the place of those of other builds.
 func (e *Engine) tunnelImage(ctx context.Context) (string, error) {
-	info, err := os.Stat(e.Daemon)
+	engine, err := e.API.ServerVersion(ctx, client.ServerVersionOptions{})
 	if err != nil {
-		return "", fmt.Errorf("read the program for the tunnel: %w; install devctl again", err)
+		return "", fmt.Errorf("ask Docker for its processor type: %w", err)
+	}
+	daemon := e.Daemon(engine.Arch)
+	info, err := os.Stat(daemon)
+	if err != nil {
+		return "", fmt.Errorf("read the program for the tunnel: %w", err)
 	}
 	ref := tunnelRepository + ":" + api.HashOf(fmt.Sprint(info.Size(), info.ModTime().Unix()))[:12]
 	present, err := e.ListImages(ctx, tunnelRepository)
@@ -161,7 +168,7 @@ func (e *Engine) tunnelImage(ctx context.Context) (string, error) {
 		return ref, err
 	}
 
-	program, err := os.ReadFile(e.Daemon)
+	program, err := os.ReadFile(daemon)
 	if err != nil {
 		return "", fmt.Errorf("read the program for the tunnel: %w", err)
 	}

@@ -209,7 +209,7 @@ func withIncompleteHint(err error) error {
 }
 
 // missingContent matches the errors of the containerd store for an image that lacks a layer.
-var missingContent = regexp.MustCompile(`content digest \S+ not found|no suitable export target`)
+var missingContent = regexp.MustCompile(`content digest \S+ not found|no suitable export target|does not provide any platform`)
 
 // Pull downloads an image. login is USER:PASSWORD. Without it, Docker's own program pulls, because it has the logins of its user.
 func (e *Engine) Pull(ctx context.Context, ref, login string) error {

@@ -180,7 +180,7 @@ func (a *Archive) Layer(digest string) *io.SectionReader { return rewound(a.laye
 func rewound(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r.Outer()) }
 
 // IncompleteHint explains why Docker can run an image, but cannot save it.
-const IncompleteHint = "Docker's containerd store does not download a layer that it has unpacked for another image. " +
+const IncompleteHint = "Before version 29.9, Docker's containerd store does not download a layer that it has unpacked for another image. " +
 	"Upgrade Docker, or remove the images with the same base and run `docker builder prune`. " +
 	"Then remove this image, and try again."
 
@@ -191,7 +191,7 @@ func (a *Archive) read(file *os.File) error {
 	}
 	decode := func(name string, into any) ([]byte, error) {
 		if files[name] == nil {
-			return nil, fmt.Errorf("%s is missing", name)
+			return nil, fmt.Errorf("%s is missing\n%s", name, IncompleteHint)
 		}
 		text, err := io.ReadAll(rewound(files[name]))
 		return text, cmp.Or(err, json.Unmarshal(text, into))
