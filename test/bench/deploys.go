@@ -15,7 +15,7 @@ const (
 
 const deploysText = `The time from ` + "`devctl deploy`" + ` until a visitor gets the new version, and until the command returns. No request may fail.
 The app has a hostname and a health check, and its image is one small file on a base of 1 GB in 30,000 files, or on one of 100 MB. It runs on [a server](../guides/servers.md), which is a container with Debian 13.
-The floor is ` + "`docker build` and `docker run`" + ` of the same change, until the program listens. Each row has 3 turns.
+The floor is ` + "`docker build` and `docker run`" + ` of the same change, until the program listens. The last release ran on the same server, before its upgrade. Each row has 3 turns.
 
 devctl cannot share its loopback address with Docker here, so it starts [a tunnel](../dev/decisions/images.md#only-new-layers-travel), as on a Mac. The servers share the processors with the build.
 Beyond the floor, a deploy locks the servers over SSH, sends the new layer, lets podman load it, and waits for the health check.`
@@ -42,7 +42,7 @@ func deploysSection(laps map[string][]deployLap) section {
 		return lists.Map(laps[kind], func(l deployLap) time.Duration { return l.Answers })
 	}
 
-	names := map[string]string{"floor": "the floor", "light": "100 MB"}
+	names := map[string]string{"floor": "the floor", "light": "100 MB", "heavy before": "the last release", "layer before": "the last release"}
 	for _, row := range []struct {
 		what, kind, against string
 		bound               float64
@@ -50,6 +50,8 @@ func deploysSection(laps map[string][]deployLap) section {
 		{what: "the floor", kind: "floor", against: "floor"},
 		{what: changedFile, kind: "heavy", against: "floor", bound: 1.4},
 		{what: "the same", kind: "heavy", against: "light", bound: 1.1},
+		{what: "the same", kind: "heavy", against: "heavy before", bound: 0.75},
+		{what: "a new layer of 100 MB in 1 GB", kind: "layer", against: "layer before", bound: 0.75},
 		{what: "a changed file in 100 MB", kind: "light", against: "floor"},
 		{what: "1 GB for a service, its worker and its migration", kind: "shared", against: "floor"},
 		{what: "1 GB on three servers", kind: "three", against: "floor"},

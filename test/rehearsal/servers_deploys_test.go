@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bufio"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	mathrand "math/rand/v2"
@@ -74,12 +75,14 @@ func TestDeployFigures(t *testing.T) {
 	if *figuresFile == "" {
 		t.Skip("it only measures: run `make bench PARTS=deploys`")
 	}
+	buildRelease(t, latestRelease)
 	lab.RunServers(t, func(l *lab.Servers) {
 		d := &deploys{shop: newShop(l), laps: map[string][]lap{}}
 		d.light = newCustomerOf(lightHost, d.issuer.Roots)
 		l.RunSteps(pickSteps(t, "install", []lab.Step{
 			d.step("install", d.install),
 			d.step("files", func() { d.repeat(d.changeFiles) }),
+			d.step("layers", func() { d.changeLayers("layer") }),
 			d.step("settings", func() { d.repeat(d.changeAndRollBack) }),
 			d.step("shared", d.shareBuild),
 			d.step("three", d.onThreeServers),
@@ -91,14 +94,16 @@ func TestDeployFigures(t *testing.T) {
 	})
 }
 
+// install measures the last release, and then upgrades its stack.
 func (d *deploys) install() {
 	d.buildBases()
 	for _, app := range []string{"light", "heavy", "floor"} {
 		base := strings.Replace(app, "floor", "heavy", 1)
-		d.Write(app+"/Dockerfile", "FROM "+weighedBase+":"+base+"\nCOPY version /\nCMD [\"/app\"]\n")
+		d.writeApp(app, base, "")
 		d.Write(app+"/version", "first")
 	}
 
+	upgrade := d.useRelease(latestRelease)
 	server := firstServer
 	server.System = thirdServer.System
 	d.initStack(server, "")
@@ -106,13 +111,36 @@ func (d *deploys) install() {
 	d.Write("compose.yaml", fmt.Sprintf(weighedApps, "red"))
 	d.must("up")
 	d.waitHealthy()
+	d.repeat(func() { d.change("heavy before", "heavy", d.customer) })
+	d.changeLayers("layer before")
+
+	upgrade()
+	d.must("up")
+	d.waitHealthy()
+}
+
+func (d *deploys) writeApp(app, base, steps string) {
+	d.Write(app+"/Dockerfile", "FROM "+weighedBase+":"+base+"\n"+steps+"COPY version /\nCMD [\"/app\"]\n")
+}
+
+// changeLayers times deployments with a new layer of 100 MB, as after a change of dependencies.
+func (d *deploys) changeLayers(kind string) {
+	libraries := filepath.Join(d.Dir, "heavy", "libraries.tar")
+	d.writeApp("heavy", "heavy", "ADD libraries.tar /srv\n")
+	d.repeat(func() {
+		d.Check(writeLibraries(libraries, 3_333, 30_000, rand.Text()))
+		d.change(kind, "heavy", d.customer)
+	})
+
+	d.writeApp("heavy", "heavy", "")
+	d.Check(os.Remove(libraries))
 }
 
 // buildBases builds a base of 100 MB, and one that adds 900 MB in 30,000 files.
 func (d *deploys) buildBases() {
 	dir := d.T.TempDir()
 	program.Build(d.T, filepath.Join(dir, "app"), "./testdata/versioned")
-	d.Check(writeLibraries(filepath.Join(dir, "libraries.tar"), 30_000, 30_000))
+	d.Check(writeLibraries(filepath.Join(dir, "libraries.tar"), 30_000, 30_000, ""))
 	set, err := images.Load(nil, nil)
 	d.Check(err)
 	text := "FROM " + set.Base.Ref + " AS light\nCOPY app /\nFROM light AS heavy\nADD libraries.tar /opt\n"
@@ -125,7 +153,7 @@ func (d *deploys) buildBases() {
 }
 
 // writeLibraries writes an archive whose files shrink to a third, as those of real images do.
-func writeLibraries(file string, count, size int) error {
+func writeLibraries(file string, count, size int, seed string) error {
 	out, err := os.Create(file)
 	if err != nil {
 		return err
@@ -133,7 +161,7 @@ func writeLibraries(file string, count, size int) error {
 	defer out.Close()
 
 	archive := tar.NewWriter(out)
-	random := mathrand.NewChaCha8([32]byte{})
+	random := mathrand.NewChaCha8(sha256.Sum256([]byte(seed)))
 	content := make([]byte, size)
 	for n := range count {
 		_, _ = random.Read(content[:size/3]) // it cannot fail
