@@ -354,16 +354,41 @@ func (c *Client) Keys(ctx context.Context, req KeysRequest, open func() (io.Read
 }
 
 func (c *Client) upload(ctx context.Context, path string, open func() (io.ReadCloser, error)) error {
-	return c.try(ctx, func(endpoint string) error {
+	answer, err := c.postFile(ctx, path, open)
+	if err != nil {
+		return err
+	}
+	return answer.Close()
+}
+
+func (c *Client) postFile(ctx context.Context, path string, open func() (io.ReadCloser, error)) (answer io.ReadCloser, err error) {
+	err = c.try(ctx, func(endpoint string) error {
 		file, err := open()
 		if err != nil {
 			return err
 		}
 		defer file.Close()
-		resp, err := c.stream(ctx, endpoint, http.MethodPost, path, contentFile, file)
-		if err != nil {
-			return err
+
+		resp, err := c.stream(ctx, endpoint, http.MethodPost, path, contentFile, ownFile{file})
+		if unread, ok := errors.AsType[unreadFile](err); ok { // another controller would not help
+			return unread.error
+		} else if err == nil {
+			answer = resp.Body
 		}
-		return resp.Body.Close()
+		return err
 	})
+	return answer, err
+}
+
+// ownFile marks the errors of a file, to tell them from those of the network.
+type ownFile struct{ io.ReadCloser }
+
+type unreadFile struct{ error }
+
+func (f ownFile) Read(p []byte) (int, error) {
+	n, err := f.ReadCloser.Read(p)
+	if err != nil && err != io.EOF {
+		err = unreadFile{err}
+	}
+	return n, err
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -204,6 +205,24 @@ func TestClientRetriesUntilServed(t *testing.T) {
 	}
 	if want := (DeployResponse{Revision: "abc", Changed: true, Seq: 7}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestAFileThatCannotBeReadIsSentOnce(t *testing.T) {
+	t.Parallel()
+	ca := newAuthority(t)
+	address := ca.serve(t, func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })
+	c := NewClient([]string{address}, ca.client)
+	defer c.Close()
+
+	damaged := errors.New("the disk is damaged")
+	opened := 0
+	err := c.ImportRedis(t.Context(), "cache", func() (io.ReadCloser, error) {
+		opened++
+		return io.NopCloser(io.MultiReader(strings.NewReader("REDIS"), iotest.ErrReader(damaged))), nil
+	})
+	if !errors.Is(err, damaged) || opened != 1 {
+		t.Errorf("after %d attempts: %v", opened, err)
 	}
 }
 

@@ -47,19 +47,7 @@ func (s Service) BackupTimeout() (time.Duration, error) {
 
 // VolumeJob sends one step of a backup or restore to a node, and returns its answer. open is as for Keys.
 func (c *Client) VolumeJob(ctx context.Context, open func() (io.ReadCloser, error)) (answer io.ReadCloser, err error) {
-	err = c.try(ctx, func(endpoint string) error {
-		job, err := open()
-		if err != nil {
-			return err
-		}
-		defer job.Close()
-		resp, err := c.stream(ctx, endpoint, http.MethodPost, PathVolumeJob, contentFile, job)
-		if err == nil {
-			answer = resp.Body
-		}
-		return err
-	})
-	return answer, err
+	return c.postFile(ctx, PathVolumeJob, open)
 }
 
 // SetBackupKey gives all later backups a key that contains the current one. It returns the task of the full backup that
