@@ -141,6 +141,11 @@ func (d Drop) Subjects() []DropSubject {
 	return lists.Map(d.Group.Names, DropVolume.Named)
 }
 
+// Covers reports whether some data is among its subjects.
+func (d Drop) Covers(subject DropSubject) bool {
+	return StackFacts{Closed: d.Subjects()}.IsClosed(subject)
+}
+
 // Running reports whether it has not ended.
 func (d Drop) Running() bool { return d.Step != DropDone && d.Step != DropFailed }
 

@@ -50,7 +50,7 @@ type PostgresServer struct {
 	Settings map[string]string `json:"settings,omitempty"`
 	// Restored is set from a restore until a replica has the data.
 	Restored bool `json:"restored,omitempty"`
-	// Archive names one life of the data. A restore starts another one.
+	// Archive names one life of the data. A restore starts another one. See also NoArchive.
 	Archive string `json:"archive"`
 	// Founder is the number of the only copy that may create empty data. It is 0 once the server has data.
 	Founder   int                `json:"founder,omitempty"`

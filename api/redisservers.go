@@ -96,7 +96,7 @@ type SavedServer struct {
 func Saved(all []RedisServer) []SavedServer {
 	var out []SavedServer
 	for _, s := range all {
-		if !s.Deleted && !s.FromPage() && s.Environment == "" {
+		if s.IsSaved() {
 			out = append(out, SavedServer{
 				Name: s.Name, Port: s.Port, Memory: s.Memory, Replicas: s.Replicas, Durable: s.Durable,
 				Instance: s.Instance, PerNode: s.PerNode, Engine: s.Engine, Settings: s.Settings,
@@ -105,6 +105,9 @@ func Saved(all []RedisServer) []SavedServer {
 	}
 	return out
 }
+
+// IsSaved reports whether its data belongs into backups.
+func (s RedisServer) IsSaved() bool { return !s.Deleted && !s.FromPage() && s.Environment == "" }
 
 // Copies returns how many copies the server has now. One that is the primary stays until another one is.
 func (s RedisServer) Copies() int { return 1 + max(s.Replicas, s.Primary-1) }

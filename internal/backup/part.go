@@ -38,6 +38,12 @@ var Cluster = Part{Kind: ClusterPart}
 // Named returns the part of this kind with a name.
 func (k PartKind) Named(name string) Part { return Part{k, name} }
 
+// Subject returns the part as drops name it.
+func (p Part) Subject() api.DropSubject { return api.DropKind(p.Kind).Named(p.Name) }
+
+// PartOf is the reverse of Subject.
+func PartOf(subject api.DropSubject) Part { return PartKind(subject.Kind).Named(subject.Name) }
+
 func (p Part) String() string {
 	switch p.Kind {
 	case ClusterPart:

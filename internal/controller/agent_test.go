@@ -39,6 +39,8 @@ type testAgent struct {
 	memory  atomic.Uint64
 	version string
 	system  api.System
+	// renew, if set, gives a real server its files.
+	renew atomic.Pointer[func(api.Assignment)]
 }
 
 // startAgents lets nodes join, and starts their agents.
@@ -93,6 +95,12 @@ func startAgentOf(t *testing.T, version string, c *cluster, id api.Identity, cer
 }
 
 func (a *testAgent) apply(assigned map[string]api.Assignment) {
+	for _, as := range assigned {
+		if renew := a.renew.Load(); renew != nil {
+			(*renew)(as)
+		}
+	}
+
 	a.mu.Lock()
 	a.runs = map[string]api.UnitStatus{}
 	for name, as := range assigned {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -430,10 +431,17 @@ func restoreOverKeys(t *testing.T, cli *api.Client, data *goredis.Client, stored
 	}
 	data.Del(ctx, "{key-2}later")
 
-	// The keys are the users' own, so a restore that stops does not end their backups.
+	// The keys are the users' own, so a restore that stops only interrupts their backups until it is undone.
 	if err := cli.Keys(ctx, api.KeysRequest{Backup: stored, Replace: true}, open); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := cli.Shard(ctx, 0); !controllertest.Refused(err, http.StatusConflict, "half replaced") {
+		t.Errorf("a copy between two files gets %v", err)
+	}
+	if _, err := cli.CancelBackup(ctx); err != nil {
+		t.Fatal(err)
+	}
+	awaitDrop(t, cli, api.DropCluster.Named(""))
 	shard, err := cli.Shard(ctx, 0)
 	if err != nil {
 		t.Fatal(err)

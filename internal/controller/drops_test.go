@@ -9,23 +9,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
-
-	goredis "github.com/redis/go-redis/v9"
 
 	"devctl/api"
 	"devctl/internal/backup"
-	"devctl/internal/base/backoff"
 	"devctl/internal/controller/controllertest"
-	"devctl/internal/kinds/redis/rediscluster"
-	"devctl/internal/redis"
-	topology "devctl/internal/redis/cluster"
 	"devctl/test/poll"
 	"devctl/test/size"
-	"devctl/units"
 )
 
 // discardRedis deletes a Redis server of a simulated agent, which has no data to save.
@@ -49,81 +39,12 @@ func awaitDrop(t *testing.T, cli *api.Client, subject api.DropSubject) (drop api
 	return drop
 }
 
-// writeSteadily adds keys as a client of the cluster until the test ends, and counts those that are acknowledged.
-func writeSteadily(t *testing.T, address string, admin *goredis.Client) *atomic.Int64 {
-	t.Helper()
-	if err := admin.Do(t.Context(), "ACL", "SETUSER", api.RedisUserApp, "on", ">secret", "~*", "+@all").Err(); err != nil {
-		t.Fatal(err)
-	}
-	client := goredis.NewClient(&goredis.Options{Addr: address, Protocol: 2, DisableIdentity: true, Username: api.RedisUserApp, Password: "secret"})
-
-	var acknowledged atomic.Int64
-	var writer sync.WaitGroup
-	writer.Go(func() {
-		for range backoff.Ticks(t.Context(), 5*time.Millisecond) {
-			if client.Set(t.Context(), fmt.Sprint("key-", acknowledged.Load()), "", 0).Err() == nil {
-				acknowledged.Add(1)
-			}
-		}
-	})
-	t.Cleanup(func() {
-		_ = client.Close()
-		writer.Wait()
-	})
-	return &acknowledged
-}
-
 // TestAClosedStackLosesNoWrite closes a stack with a service and a real Redis, under a steady writer.
 func TestAClosedStackLosesNoWrite(t *testing.T) {
 	size.Long(t, "it waits for the controllers' timers")
 	t.Parallel()
-	pid := os.Getpid()
-	node := controllertest.Node(api.RoleData, 1, 100)
-	node.Address = fmt.Sprintf("127.0.%d.%d", 1+(pid+1)%250, 101+pid/250%150) // next to that of TestBackups
-	address := fmt.Sprintf("%s:%d", node.Address, api.RedisPort(1))
-	acknowledged := writeSteadily(t, address, startRedis(t, address))
-
-	c := newCluster(t, 1)
-	store := &brittle{Dir: backup.Dir(filepath.Join(t.TempDir(), "backups"))}
-	c.backups = store
-	c.control(1, func(context.Context, api.RedisSpec, []topology.Member, redis.Credentials, func(context.Context) error) (api.RedisStatus, []string, error) {
-		return api.RedisStatus{State: "ok", SlotsAssigned: rediscluster.Slots, Primaries: 1, Shards: []api.ShardStatus{
-			{Slots: "0-16383", Primary: api.ShardMember{Node: node.Name, Address: address, InSync: true}},
-		}}, nil, nil
-	})
-	cli := c.admin()
-	d := controllertest.Deployment(1, 0)
-	d.Nodes = []api.Identity{d.Nodes[1], node}
-	d.Redis = api.RedisSpec{Shards: 1, MaxMemory: 64 << 20, NodeTimeoutMS: 2000}
-	d.Endpoint = api.EndpointSpec{}
-	d.Balancer.Instances = 0
-	d.Services = []api.Service{{Name: "web", Image: "web:1", Instances: 1, Patience: 60}}
-	for _, n := range d.Nodes {
-		cert, _ := c.join(n)
-		startAgent(t, c, n, cert)
-	}
-	deploy := func() error {
-		_, err := cli.Deploy(t.Context(), api.DeployRequest{Deployment: d, Secrets: testSecrets})
-		return err
-	}
-	if err := deploy(); err != nil {
-		t.Fatal(err)
-	}
-
-	webRuns := func() bool {
-		now, err := cli.Assignments(t.Context())
-		return err == nil && slices.ContainsFunc(now.Assignments, func(a api.Assignment) bool { return units.IsFromCompose(a.Unit) })
-	}
-	awaitOpen := func() {
-		t.Helper()
-		before := acknowledged.Load()
-		poll.Until(t, "the service runs, and Redis takes writes", func() error {
-			if runs := webRuns(); !runs || acknowledged.Load() == before {
-				return fmt.Errorf("the service runs: %t", runs)
-			}
-			return nil
-		})
-	}
+	s := startDataStack(t)
+	cli := s.admin()
 	closeStack := func() api.Drop {
 		t.Helper()
 		if _, err := cli.Drop(t.Context(), api.DropRequest{DropSubject: api.WholeStack}); err != nil {
@@ -131,24 +52,23 @@ func TestAClosedStackLosesNoWrite(t *testing.T) {
 		}
 		return awaitDrop(t, cli, api.WholeStack)
 	}
-	awaitOpen()
 
-	_, err := c.grant("alice", api.Operator).Drop(t.Context(), api.DropRequest{DropSubject: api.WholeStack})
+	_, err := s.grant("alice", api.Operator).Drop(t.Context(), api.DropRequest{DropSubject: api.WholeStack})
 	if !controllertest.Refused(err, http.StatusForbidden, "admin") {
 		t.Errorf("an operator who closes the stack gets %v", err)
 	}
 
-	store.beforeFinish.Store(new(func() { damageFiles(t, store.Dir) }))
+	s.store.beforeFinish.Store(new(func() { damageFiles(t, s.store.Dir) }))
 	if drop := closeStack(); drop.Step != api.DropFailed || !strings.Contains(drop.Problem, "check the saved data") {
 		t.Fatalf("with a damaged backup, the drop is %+v", drop)
 	}
-	awaitOpen()
+	s.awaitOpen(t)
 
 	drop := closeStack()
-	if drop.Step != api.DropDone || webRuns() {
-		t.Fatalf("the drop is %+v, and the service runs: %t", drop, webRuns())
+	if drop.Step != api.DropDone || s.webRuns() {
+		t.Fatalf("the drop is %+v, and the service runs: %t", drop, s.webRuns())
 	}
-	if err := deploy(); !controllertest.Refused(err, http.StatusConflict, "closed for its last backup") {
+	if err := s.deploy(); !controllertest.Refused(err, http.StatusConflict, "closed for its last backup") {
 		t.Errorf("a deployment to the closed stack gets %v", err)
 	}
 	eventuallyStatus(t, cli, func(st api.Status) error {
@@ -157,15 +77,15 @@ func TestAClosedStackLosesNoWrite(t *testing.T) {
 		}
 		return nil
 	})
-	saved, err := store.Find(t.Context(), drop.Backup)
-	if err != nil || saved.Keys() != acknowledged.Load() || len(saved.Stopped) > 0 {
-		t.Errorf("of %d acknowledged writes, the backup is %+v (%v)", acknowledged.Load(), saved, err)
+	saved, err := s.store.Find(t.Context(), drop.Backup)
+	if err != nil || saved.Keys() != s.acknowledged.Load() || len(saved.Stopped) > 0 {
+		t.Errorf("of %d acknowledged writes, the backup is %+v (%v)", s.acknowledged.Load(), saved, err)
 	}
 
 	if _, err := cli.CancelBackup(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	awaitOpen()
+	s.awaitOpen(t)
 }
 
 // damageFiles changes a byte in the first file of each backup.

@@ -13,7 +13,7 @@ import (
 
 // Operations returns all that have not ended.
 func Operations(s kind.State) []api.Operation {
-	return slices.Concat(kind.Backups.In(s.Values).Operations(), disruption.Operations(s))
+	return slices.Concat(kind.Backups.In(s.Values).Operations(), s.Stored().Fillings(), disruption.Operations(s))
 }
 
 // CheckNoTurn refuses an operation that needs nodes which may go down.

@@ -165,7 +165,7 @@ func (r *round) reloads(op Operation) bool {
 	if op.Kind != Put || !a.Reloads || !exists || old.Text != a.Text {
 		return false
 	}
-	if a.Service == api.ServiceProxy { // one proxy never waits for the other
+	if a.Service == api.ServiceProxy || a.Instance != nil || kinds.PartOf(a) > 0 { // these do not work in pairs
 		return true
 	}
 

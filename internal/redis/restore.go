@@ -95,7 +95,9 @@ func (r *Restorer) Restore(ctx context.Context, file io.Reader) error {
 func (r *Restorer) Flush(ctx context.Context) error {
 	primaries, err := r.ask(ctx)
 	for address := range primaries {
-		_, flushErr := Once(ctx, address, r.Creds, Command{"FLUSHALL", "ASYNC"})
+		// The cluster's admin only has this right for a moment.
+		_, flushErr := Once(ctx, address, r.Creds,
+			Command{"ACL", "SETUSER", r.Creds.User, "+flushall"}, Command{"FLUSHALL", "ASYNC"}, Command{"ACL", "SETUSER", r.Creds.User, "-flushall"})
 		err = errors.Join(err, flushErr)
 	}
 	if err != nil {

@@ -128,8 +128,15 @@ func importAndExport(t *testing.T, s *stack, c *redis.ClusterClient, total int) 
 	s.must(t, "backup", "restore", "--at", "0s ago", "--redis", "cache", "--yes")
 	want.Equal(t, cache())
 
-	interruptAnImport(t, s)
+	interruptAnImport(t, s, api.DropRedis.Named("cache"), func() {
+		s.says(t, 1, "import of Redis server cache", "redis", "delete", "cache", "--yes")
+	})
 	want.Equal(t, cache())
+
+	interruptAnImport(t, s, api.DropCluster.Named(""), func() { restartClosedMembers(t, s, c) })
+	if held := s.keys(t, c); held != int64(total) {
+		t.Errorf("after the undo, the cluster has %d keys, want %d", held, total)
+	}
 
 	file := filepath.Join(t.TempDir(), "keys.rdb.gz")
 	s.must(t, "redis", "export", "cache", file)
@@ -151,8 +158,25 @@ func importAndExport(t *testing.T, s *stack, c *redis.ClusterClient, total int) 
 	want.Equal(t, cache())
 }
 
-// interruptAnImport sends the first keys of a file to the cache, leaves, and waits until the controllers have cleaned up.
-func interruptAnImport(t *testing.T, s *stack) {
+// restartClosedMembers restarts all members of a shard during an import. No client may read from them when they are back.
+func restartClosedMembers(t *testing.T, s *stack, c *redis.ClusterClient) {
+	shard := s.waitStatus(t, "the controllers answer", func(api.Status) error { return nil }).Redis.Shards[0]
+	password := c.Options().Password
+	for _, m := range append(shard.Replicas, shard.Primary) {
+		_, port, _ := strings.Cut(m.Address, ":")
+		unit := s.must(t, "exec", "node/"+m.Node, "--", "sh", "-c", `grep -l "^port $1$" "$0"/redis-*/redis.conf`, api.ServicesDir, port).stdout
+		s.must(t, "exec", "node/"+m.Node, "--", "systemctl", "restart", path.Base(path.Dir(unit)))
+
+		member := redis.NewClient(&redis.Options{Addr: m.Address, Username: api.RedisUserApp, Password: password})
+		defer member.Close()
+		if err := member.Get(t.Context(), "key-1").Err(); !redis.HasErrorPrefix(err, "NOPERM") {
+			t.Errorf("after its restart, the member on %s answers with %v", m.Node, err)
+		}
+	}
+}
+
+// interruptAnImport sends the first keys of a file, calls meanwhile, leaves, and waits until the controllers have cleaned up.
+func interruptAnImport(t *testing.T, s *stack, into api.DropSubject, meanwhile func()) {
 	controllers, err := s.dial()
 	if err != nil {
 		t.Fatal(err)
@@ -163,7 +187,7 @@ func interruptAnImport(t *testing.T, s *stack) {
 	keys, send := io.Pipe()
 	var importing sync.WaitGroup
 	importing.Go(func() {
-		if controllers.ImportRedis(ctx, "cache", func() (io.ReadCloser, error) { return keys, nil }) == nil {
+		if controllers.ImportRedis(ctx, into.Name, func() (io.ReadCloser, error) { return keys, nil }) == nil {
 			t.Error("half of a file was imported")
 		}
 	})
@@ -176,12 +200,12 @@ func interruptAnImport(t *testing.T, s *stack) {
 		t.Fatal(err)
 	}
 	s.waitStatus(t, "the import writes", func(st api.Status) error {
-		if st.Backups.CheckWhole(api.DropRedis.Named("cache")) == nil {
+		if st.Backups.CheckWhole(into) == nil {
 			return fmt.Errorf("%+v", st.Operations)
 		}
 		return nil
 	})
-	s.says(t, 1, "import of Redis server cache", "redis", "delete", "cache", "--yes")
+	meanwhile()
 
 	leave()
 	send.CloseWithError(ctx.Err())

@@ -160,7 +160,7 @@ func runImport(cmd *cobra.Command, sess *session.Session, work redisops.Import) 
 
 	sess.Say("Imported %s into %s.", describeContents(done), work.To)
 	if wayBack != "" {
-		part := backup.PartKind(work.To.Subject().Kind).Named(string(work.To))
+		part := backup.PartOf(work.To.Subject())
 		sess.Say("%s brings the replaced keys back.", sess.Command(backups.RestoreCommand(wayBack, part)))
 	}
 	if done.Expired > 0 {

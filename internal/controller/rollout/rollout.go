@@ -59,8 +59,9 @@ func without(worked state.Worked, failed string) state.Worked {
 func (j *Judge) Pass(ctx context.Context, cluster *state.State) ([]api.Event, error) {
 	own := cluster.Own(cluster.Deployment.Services)
 	worked := cluster.OwnWorked()
-	suspended := func(name string) bool { return slices.Contains(cluster.Suspended(), name) }
-	closed := cluster.Closed() || slices.ContainsFunc(cluster.Changed(), suspended) // without instances, they would seem to work
+	suspended := cluster.Suspended()
+	isSuspended := func(name string) bool { return slices.Contains(suspended, name) }
+	closed := cluster.Closed() || slices.ContainsFunc(cluster.Changed(), isSuspended) // without instances, they would seem to work
 	hasWorked := worked != nil && reflect.DeepEqual(worked.Services, own)
 	if hasWorked {
 		j.failedBefore = failingBefore(*cluster)

@@ -45,12 +45,13 @@ func withOwners(s state.State, all api.Conditions) api.Conditions {
 
 // unserved names the services that should run, and have no ready instance. If one is new, no visitor has lost anything.
 func unserved(cluster state.State, services []api.ServiceStatus) (out api.Conditions) {
+	suspended := cluster.Suspended()
 	for _, s := range services {
 		switch {
 		case s.Ready > 0:
 		case s.Starting:
 			out = append(out, api.CodeServiceStarting.Of(s.Name, "service %s is starting, and has no ready instance yet", s.Name))
-		case s.Instances > 0 && slices.Contains(cluster.Suspended(), s.Name):
+		case s.Instances > 0 && slices.Contains(suspended, s.Name):
 			out = append(out, api.CodeServiceDown.Of(s.Name, "service %s is down while its volume is saved or moved", s.Name))
 		case s.Instances > 0:
 			down := api.CodeServiceDown.Of(s.Name, "service %s is down: it has no ready instance", s.Name)

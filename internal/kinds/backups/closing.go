@@ -125,26 +125,25 @@ func (l *leader) stopWriters(ctx context.Context, s kind.State, d api.Drop) erro
 
 	for _, source := range l.sources {
 		if source.Drops.Stop != nil {
-			err = errors.Join(err, source.Drops.Stop(ctx, l.Controller, s, api.StackFacts{Closed: d.Subjects()}))
+			err = errors.Join(err, source.Drops.Stop(ctx, l.Controller, s, d.Covers))
 		}
 	}
 	return err
 }
 
-// reopen does what is left after the end of a drop. It opens the data, except what another drop keeps closed.
+// reopen does what is left after the end of a drop. It waits until the data is open, except what another drop keeps closed.
 func (l *leader) reopen(ctx context.Context, d api.Drop) error {
-	s, err := l.Look(ctx)
-	if err != nil {
-		return err
-	}
-
-	was := api.StackFacts{Closed: d.Subjects()}
-	opens := func(subject api.DropSubject) bool { return was.IsClosed(subject) && !s.Stored().IsClosed(subject) }
-	for _, source := range l.sources {
-		if source.Drops.Resume != nil {
-			err = errors.Join(err, source.Drops.Resume(ctx, l.Controller, s, opens))
+	err := insist(ctx, l.Controller, stopTimeout, func(s kind.State) (err error) {
+		stored := s.Stored()
+		opens := func(subject api.DropSubject) bool { return d.Covers(subject) && !stored.IsClosed(subject) }
+		for _, source := range l.sources {
+			if source.Drops.Resume != nil {
+				err = errors.Join(err, source.Drops.Resume(ctx, l.Controller, s, opens))
+			}
 		}
-	}
+		return err
+	})
+
 	if node := leftBy(d); node != "" {
 		err = errors.Join(err, l.sources.dropper(d.Kind).Moves.Discard(ctx, l.Controller, node, d.Group.Names))
 	}

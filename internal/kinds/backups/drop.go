@@ -198,13 +198,9 @@ func (c *conductor) delete(ctx context.Context) error {
 	})
 }
 
-// awaitHolder keeps the data closed while a request writes it. That request ends the drop, or its expiry does.
+// awaitHolder holds the drop's place while a request writes the data. That request ends the drop, or its expiry does.
 func (c *conductor) awaitHolder(ctx context.Context) error {
-	for backoff.Sleep(ctx, undoPause) == nil {
-		if s, err := c.Look(ctx); err == nil {
-			_ = c.stopWriters(ctx, s, c.drop) // for a member that has restarted; the next round tries again
-		}
-	}
+	<-ctx.Done()
 	return errOvertaken
 }
 

@@ -66,16 +66,20 @@ func (s state) jobs(now time.Time, hasPlace bool) (chosen []job) {
 
 // jobOf returns the job of a drop: its steps, their undoing, or what is left after its end.
 func jobOf(d api.Drop) job {
-	phase, work := "run", (*leader).conduct
+	phase := "run"
+	work := (*leader).conduct
 	c := claims{changes: d.Subjects(), stops: d.Subjects()}
 	switch {
 	case d.Step == api.DropUndoing:
-		phase, work = "undo", (*leader).undo
+		phase = "undo"
+		work = (*leader).undo
 	case d.Step == api.DropInterrupted: // it may last, and must not hold up backups of other data
-		phase, work = "undo again", (*leader).undo
+		phase = "undo again"
+		work = (*leader).undo
 		c.changes = nil
 	case !d.Running():
-		phase, work = "reopen", (*leader).reopen
+		phase = "reopen"
+		work = (*leader).reopen
 		c.changes = nil
 	case takesWholeBackup(d):
 		c.reads = allData

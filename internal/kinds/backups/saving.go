@@ -102,9 +102,7 @@ func (l *leader) takeBackup(ctx context.Context, full bool) (name string, err er
 
 // checkSaved reads all that a restore of a drop's data needs.
 func (l *leader) checkSaved(ctx context.Context, d api.Drop, info backup.Info) error {
-	isDropped := func(p backup.Part) bool {
-		return api.StackFacts{Closed: d.Subjects()}.IsClosed(api.DropKind(p.Kind).Named(p.Name))
-	}
+	isDropped := func(p backup.Part) bool { return d.Covers(p.Subject()) }
 	switch {
 	case slices.ContainsFunc(info.MissingParts(), isDropped):
 		return errors.New(info.Lacks())

@@ -113,8 +113,13 @@ func (w *world) serveClients() {
 		write(userFiles, w.disks[w.mounted])
 	}
 
-	w.mounted = w.home // as the planner does
-	if w.state().Stored().IsClosed(userFiles) {
+	// The planner and the nodes follow the record.
+	facts := w.state().Stored()
+	for subject := range w.data {
+		w.locked[subject] = facts.IsClosed(subject)
+	}
+	w.mounted = w.home
+	if facts.IsClosed(userFiles) {
 		w.mounted = ""
 	}
 }
@@ -201,7 +206,7 @@ func (w *world) sources() Sources {
 	}
 	servers := kind.BackupSource{
 		Save:  w.saveServers,
-		Drops: kind.Dropper{Kind: api.DropRedis, SaveOnly: saveOnly, Stop: w.lock, Resume: w.unlock, Undo: w.undo, Delete: w.delete},
+		Drops: kind.Dropper{Kind: api.DropRedis, SaveOnly: saveOnly, Stop: w.checkLocks, Resume: w.checkLocks, Undo: w.undo, Delete: w.delete},
 	}
 	volumes := kind.BackupSource{
 		Save: func(ctx context.Context, _ kind.Controller, to *backup.Draft) error {
@@ -256,20 +261,15 @@ func (w *world) save(ctx context.Context, to *backup.Draft, subject api.DropSubj
 	return err
 }
 
-func (w *world) lock(_ context.Context, _ kind.Controller, _ kind.State, closed api.StackFacts) error {
+func (w *world) checkLocks(_ context.Context, _ kind.Controller, s kind.State, selected func(api.DropSubject) bool) (err error) {
 	w.locking(func() {
 		for subject := range w.data {
-			w.locked[subject] = w.locked[subject] || closed.IsClosed(subject)
+			if selected(subject) && w.locked[subject] != s.Stored().IsClosed(subject) {
+				err = fmt.Errorf("%s has not changed yet", subject.Title())
+			}
 		}
 	})
-	return nil
-}
-
-func (w *world) unlock(_ context.Context, _ kind.Controller, _ kind.State, opens func(api.DropSubject) bool) error {
-	w.locking(func() {
-		maps.DeleteFunc(w.locked, func(subject api.DropSubject, _ bool) bool { return opens(subject) })
-	})
-	return nil
+	return err
 }
 
 func (w *world) undo(ctx context.Context, _ kind.Controller, d api.Drop) (failure error) {

@@ -32,9 +32,9 @@ type BackupSource struct {
 type Dropper struct {
 	// Kind is the kind of drop for one of its servers or volumes.
 	Kind api.DropKind
-	// Stop ends the writes that closed ports do not prevent, to all data that closed selects.
-	Stop func(ctx context.Context, c Controller, s State, closed api.StackFacts) error
-	// Resume undoes Stop for the data that opens selects.
+	// Stop ends the sessions of clients with the data that closed selects. It fails while that still takes new ones.
+	Stop func(ctx context.Context, c Controller, s State, closed func(api.DropSubject) bool) error
+	// Resume fails until the data that opens selects takes clients again.
 	Resume func(ctx context.Context, c Controller, s State, opens func(api.DropSubject) bool) error
 	// Empty reports whether a server is known to have no data.
 	Empty func(ctx context.Context, c Controller, s State, d api.Drop) (bool, error)

@@ -48,7 +48,7 @@ func flushPostgres(ctx context.Context, s ops.Stack, server api.PostgresServer) 
 
 // isArchived reports whether a server has data, and the stack a place for its backups.
 func isArchived(st api.Status, server api.PostgresServer) bool {
-	return !server.Deleted && server.Archive != postgresbackups.Waiting && !st.BackupsOfPostgres(server.Name).Off
+	return !server.Deleted && server.Archive != api.NoArchive && !st.BackupsOfPostgres(server.Name).Off
 }
 
 // PostgresRestore is the plan to restore one server.
@@ -70,7 +70,7 @@ func PlanPostgresRestore(ctx context.Context, s ops.Stack, name, as string, to t
 		return none, err
 	}
 	r := PostgresRestore{Name: cmp.Or(as, name)}
-	if target, exists := findPostgres(st, r.Name); exists && target.Archive != postgresbackups.Waiting {
+	if target, exists := findPostgres(st, r.Name); exists && target.Archive != api.NoArchive {
 		if r.Replace = target.Archive; as != "" {
 			return none, ops.WithNext(fmt.Errorf("there already is a PostgreSQL server %s", as), "give --as another name")
 		}

@@ -65,7 +65,7 @@ func (r *restoring) noteWayBack(ctx context.Context, p backup.Part) {
 	if !r.replaces(p) {
 		return
 	}
-	if name := r.stack.WayBack(ctx, api.DropKind(p.Kind).Named(p.Name)); name != "" {
+	if name := r.stack.WayBack(ctx, p.Subject()); name != "" {
 		r.done.Undo = append(r.done.Undo, RestoreCommand(name, p))
 	}
 }
@@ -185,7 +185,7 @@ func Occupied(ctx context.Context, s ops.Stack, from Stored) []backup.Part {
 			return false
 		}
 		usage, err := ops.Ask(ctx, func(ctx context.Context) (api.RedisUsage, error) { return s.API.RedisUsage(ctx, p.Name) })
-		halfReplaced := api.BackupStatus{Drops: drops}.CheckWhole(api.DropKind(p.Kind).Named(p.Name)) != nil
+		halfReplaced := api.BackupStatus{Drops: drops}.CheckWhole(p.Subject()) != nil
 		return halfReplaced || err == nil && usage.Keys > 0 && unfinishedRestore(ctx, s, p) != from.Name
 	})
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"strings"
@@ -29,10 +28,13 @@ func Files(spec api.RedisSpec, shard int, self api.Identity, valid map[string][]
 	}
 	files[0].Content += subscriberLimit(spec)
 	if spec.Open {
-		files[0].Content += "\n# Redis would only let its own machine in.\nprotected-mode no\n"
+		files[0].Content += "\n# Redis would only let its own machine in.\n" + openSetting
 	}
 	return files, []api.File{{Path: data, Mode: 0o700, UID: redis.UID, GID: redis.GID}}
 }
+
+// openSetting is in the files of a cluster that takes clients without a login.
+const openSetting = "protected-mode no\n"
 
 func subscriberLimit(spec api.RedisSpec) string {
 	return "# Subscribers that do not read are disconnected before their buffers take the memory of the data.\n" +
@@ -141,30 +143,6 @@ const clientRules = everyKey + "+@all -@admin -@dangerous +info +role +sort +sor
 
 // openRules are for clients without a login. Old ones give up without CONFIG GET, and the log contains RESTORE.
 const openRules = clientRules + " +config|get +restore +restore-asking"
-
-// Access is what clients may do with keys, as rules that take rights away.
-type Access string
-
-// The levels of access.
-const (
-	FullAccess Access = ""
-	ReadOnly   Access = "-@write"
-	NoAccess   Access = "-@write -@read"
-)
-
-// SetAccess returns the commands that change the rights of clients at a running member, until it restarts.
-func SetAccess(spec api.RedisSpec, access Access) []redis.Command {
-	set := func(user, rules string) redis.Command {
-		rules = cmp.Or(string(access), rules)
-		return append(redis.Command{"ACL", "SETUSER", user}, strings.Fields(strings.TrimPrefix(rules, everyKey))...)
-	}
-
-	commands := []redis.Command{set(api.RedisUserApp, clientRules)}
-	if spec.Open {
-		commands = append(commands, set("default", openRules))
-	}
-	return commands
-}
 
 // defaultUser returns the line of the ACL file for clients without a login. Redis 7.0 also reads its log with this user's rights, and
 // would skip forbidden writes in transactions and scripts.

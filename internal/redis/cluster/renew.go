@@ -11,20 +11,26 @@ import (
 	"devctl/internal/redis"
 )
 
-// renewable matches comments and what Renew can change: passwords and the address for clients.
-// The rights of the disabled default user only matter at a start.
-var renewable = regexp.MustCompile(`(?m)( #[0-9a-f]{64})+|^user default reset off .*$|^masterauth .*$|^#.*\n|^` + announceHost + ` .*\n|^` + endpointType + ` .*\n`)
+// renewable matches comments and what Renew can change: passwords, the access of clients, and the address for them.
+var renewable = regexp.MustCompile(`(?m)( #[0-9a-f]{64})+| -@write| -@read|^user default .*$|^masterauth .*$|^#.*\n|^` +
+	announceHost + ` .*\n|^` + endpointType + ` .*\n`)
 
 // Renews reports whether a running member can get the new version of its file without a restart.
 func Renews(before, after string) bool {
 	return renewable.ReplaceAllString(before, "") == renewable.ReplaceAllString(after, "")
 }
 
-// Renew gives the member at address (host:port) the passwords and the address for clients in its files, while it runs. Its
-// connections stay open. A ReplyError means that it does not accept creds.
+// Renew gives the member at address (host:port) the passwords, the access and the address for clients in its files, while it runs.
+// Its connections stay open. A ReplyError means that it has to restart.
 func Renew(ctx context.Context, address string, creds redis.Credentials, files []api.File) error {
+	if isOpen(files) && accessIn(files) != FullAccess { // see Gate: it must not lose these rights while it reads its log
+		if _, err := redis.Once(ctx, address, creds, redis.Command{"PING"}); err != nil {
+			return fmt.Errorf("ask whether Redis at %s has read its data: %w", address, err)
+		}
+	}
+
 	host := ""
-	var commands []redis.Command
+	commands := accessCommands(files)
 	for _, file := range files {
 		for line := range strings.Lines(file.Content) {
 			words := strings.Fields(line)

@@ -64,6 +64,7 @@ type server struct {
 	args    []string // more settings
 	process *exec.Cmd
 	local   *Local
+	place   *strings.Replacer // moves the paths of a node into the test's folder
 }
 
 // newServer writes the files of a member. Nodes are addresses of the loopback network. Several of them share 127.0.0.1,
@@ -78,6 +79,15 @@ func newServer(t *testing.T, root string, spec api.RedisSpec, shard int, node, a
 	s := &server{t: t, address: fmt.Sprintf("%s:%d", address, api.RedisPort(shard)), data: place.Replace(dirs[0].Path)}
 	s.program = program.Of(t, spec.Engine)
 	s.log = filepath.Join(base, fmt.Sprintf("redis-%d.log", shard))
+	s.place = place
+	s.write(files)
+	return s
+}
+
+// write gives the server the files for its next start.
+func (s *server) write(files []api.File) {
+	t, place := s.t, s.place
+	t.Helper()
 	for _, f := range WithoutDiscovery(files) {
 		path := place.Replace(f.Path)
 		if strings.HasSuffix(path, ".conf") {
@@ -90,7 +100,6 @@ func newServer(t *testing.T, root string, spec api.RedisSpec, shard int, node, a
 			t.Fatal(err)
 		}
 	}
-	return s
 }
 
 // start starts the server and returns once it responds. The server runs until the test ends.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/redis"
 )
 
@@ -103,12 +104,31 @@ user default reset on %s
 	return b.String()
 }
 
-// resizable matches what depends on a server's memory, settings and replicas: in its configuration, its JoinFile and its unit. It also
+// The user of clients in the configuration of an open server, and of a closed one.
+const (
+	clientsOn  = "\nuser default reset on "
+	clientsOff = "\nuser default reset off "
+)
+
+// Open returns the files of a member that takes clients.
+func Open(files []api.File) []api.File { return replaceIn(files, clientsOff, clientsOn) }
+
+// Closed returns the files of a member that only takes the manager.
+func Closed(files []api.File) []api.File { return replaceIn(files, clientsOn, clientsOff) }
+
+func replaceIn(files []api.File, old, new string) []api.File {
+	return lists.Map(files, func(f api.File) api.File {
+		f.Content = strings.Replace(f.Content, old, new, 1)
+		return f
+	})
+}
+
+// resizable matches what depends on a server's memory, settings, replicas and gate: in its configuration, its JoinFile and its unit. It also
 // matches podman's own settings, which can wait for the next start.
 var resizable = regexp.MustCompile(`(?m)^((#|hz |maxmemory |maxmemory-policy |notify-keyspace-events |masterauth |` +
 	`min-replicas-to-write |proto-max-bulk-len |replicaof |replica-priority |MemoryMax=|Environment=GO|ExecStartPost=|` +
 	`bind |maxmemory-clients |client-output-buffer-limit |.* (step-aside|switch-over|repair-log) ).*)?\n` +
-	`| \+config\|get|"server":"[^"]*"`)
+	`|^user default reset (on|off)| \+config\|get|"server":"[^"]*"`)
 
 // Resizes reports whether a running copy of a server can get the new version of its file without a restart.
 func Resizes(before, after string) bool {
@@ -116,7 +136,7 @@ func Resizes(before, after string) bool {
 }
 
 // Resize gives a running copy the memory and the settings in its files: its configuration and its JoinFile. Its
-// connections stay open. A ReplyError means that it has to restart.
+// connections stay open, unless the server is closed. A ReplyError means that it has to restart.
 func Resize(ctx context.Context, config, join api.File) error {
 	var member ServerCopy
 	if err := json.Unmarshal([]byte(join.Content), &member); err != nil {
@@ -141,12 +161,20 @@ func Resize(ctx context.Context, config, join api.File) error {
 		// Its log still has the keys that were deleted to make it fit. With them, the next start would run out of memory.
 		_, _ = self.Do(ctx, redis.Command{"BGREWRITEAOF"}) // it refuses if it rewrites already
 	}
-	for _, command := range resizeCommands(settings, alone) {
+	for _, command := range append(gateCommands(config), resizeCommands(settings, alone)...) {
 		if _, err := self.Do(ctx, command); err != nil {
 			return failed(err)
 		}
 	}
 	return nil
+}
+
+// gateCommands let clients in or shut them out, as a configuration says.
+func gateCommands(config api.File) []redis.Command {
+	if strings.Contains(config.Content, clientsOff) {
+		return []redis.Command{{"ACL", "SETUSER", "default", "off"}, {"CLIENT", "KILL", "USER", "default"}}
+	}
+	return []redis.Command{{"ACL", "SETUSER", "default", "on"}}
 }
 
 // settingsOf returns the settings in a configuration file, and the defaults of those that Resize changes.

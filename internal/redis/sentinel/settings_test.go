@@ -50,6 +50,14 @@ func TestServerSettings(t *testing.T) {
 
 	join, err := json.Marshal(ServerCopy{Address: address, Password: "geheim"})
 	must(err)
+	for _, gate := range []func([]api.File) []api.File{Closed, Open} {
+		next := gate([]api.File{first})[0]
+		poll.Until(t, "the gate", func() error { return Resize(ctx, next, api.File{Content: string(join)}) })
+		if err := client.Ping(ctx).Err(); (err == nil) != (next == first) || !Resizes(first.Content, next.Content) {
+			t.Errorf("a client gets %v, or it needs a restart, with:\n%s", err, next.Content)
+		}
+	}
+
 	for _, c := range []struct {
 		policy string
 		expiry time.Duration

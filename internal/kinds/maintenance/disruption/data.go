@@ -103,8 +103,7 @@ func (s Stack) onlyCopies(nodes []string) (out []string) {
 // operations describes those that a disruption would interrupt. A stack is healthy while it is filled. A verification simply
 // begins again.
 func (s Stack) operations() (out []string) {
-	partial := slices.ContainsFunc(s.Target.Servers, func(one api.RedisServer) bool { return one.Restoring != "" })
-	if partial || s.Target.Backups.Recovering != "" || s.Status.Backups.Restore.Running() {
+	if len(s.Target.Fillings()) > 0 || s.Target.Backups.Recovering != "" || s.Status.Backups.Restore.Running() {
 		out = append(out, "a restore is not complete")
 	}
 	if s.Status.Backups.Backup.Running() {

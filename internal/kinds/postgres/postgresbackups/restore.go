@@ -116,7 +116,7 @@ func (k keeper) restore(ctx context.Context, req Restore, holder string, sent io
 
 // mayHaveData reports whether a server has run, unless all its members say that their disks are empty.
 func (k keeper) mayHaveData(ctx context.Context, s kind.State, one postgresservers.Server) bool {
-	if one.Archive == Waiting {
+	if one.Archive == api.NoArchive {
 		return false
 	}
 
@@ -203,7 +203,7 @@ func (k keeper) open(ctx context.Context, s kind.State, req Restore, sent io.Rea
 }
 
 func (r Restore) mayReplace(one postgresservers.Server) error {
-	if one.Archive != Waiting && one.Archive != r.Replace {
+	if one.Archive != api.NoArchive && one.Archive != r.Replace {
 		return kind.ErrNotEmpty
 	}
 	return nil
@@ -217,7 +217,7 @@ func (k keeper) admit(ctx context.Context, s kind.State, req Restore, saved post
 	if one, exists := find(s, req.Name); exists {
 		return req.mayReplace(one)
 	}
-	return postgresservers.Add(ctx, k.Controller, saved.Successor(req.Name, Waiting, s.Time))
+	return postgresservers.Add(ctx, k.Controller, saved.Successor(req.Name, api.NoArchive, s.Time))
 }
 
 // copyTimeout is how long a restore waits for a copy with a volume. A new one may have to download its image.

@@ -19,9 +19,6 @@ type states []api.PostgresBackups
 // AddTo implements kind.Part.
 func (all states) AddTo(st *api.Status) { st.PostgresBackups = all }
 
-// Waiting is the archive of a server that a restore has created, until it has its data.
-const Waiting = postgresservers.Waiting
-
 // running returns the servers that should run.
 func running(s kind.State) []postgresservers.Server {
 	if s.Deployment == nil || !postgreshost.On(*s.Deployment) {
@@ -47,7 +44,7 @@ func conditions(s kind.State) (out api.Conditions) {
 		b := stateOf(s, one.Name)
 		r, started := b.Latest()
 		switch age := s.Time.Sub(r.Until); {
-		case one.Archive == Waiting:
+		case one.Archive == api.NoArchive:
 			c := api.CodePostgresRestoring.Of(one.Name, "PostgreSQL server %s waits for its data", one.Name)
 			out = append(out, c.WithNext("if the restore was interrupted, run it again, or `devctl postgres delete %s`", one.Name))
 		case b.Problem != "":

@@ -15,9 +15,6 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-// Waiting is the archive of a server that has yet to get its data from a backup.
-const Waiting = "0"
-
 // delete deletes a server, once its archive has all commits.
 func (k keeper) delete(w http.ResponseWriter, r *http.Request, now kind.State) error {
 	name := r.URL.Query().Get("name")
@@ -34,7 +31,7 @@ func (k keeper) delete(w http.ResponseWriter, r *http.Request, now kind.State) e
 	return backups.Delete(k.Controller, w, r, now, backups.Deletion{
 		DropSubject: api.DropPostgres.Named(name),
 		Created:     one.Created,
-		Worthless:   one.Deleted || one.Archive == Waiting,
+		Worthless:   one.Deleted || one.Archive == api.NoArchive,
 		Now: func() error {
 			return DeleteSaved(r.Context(), k.Controller, api.Drop{DropSubject: api.DropPostgres.Named(name), Created: one.Created})
 		},
@@ -55,9 +52,9 @@ func checkUnused(now kind.State, name string) error {
 }
 
 // Disconnect ends the sessions of clients at the primaries of closed servers.
-func Disconnect(ctx context.Context, c kind.Controller, now kind.State, closed api.StackFacts) (failures error) {
+func Disconnect(ctx context.Context, c kind.Controller, now kind.State, closed func(api.DropSubject) bool) (failures error) {
 	for _, s := range Key.In(now.Values).All {
-		if s.Deleted || s.Archive == Waiting || !closed.IsClosed(api.DropPostgres.Named(s.Name)) {
+		if s.Deleted || s.Archive == api.NoArchive || !closed(api.DropPostgres.Named(s.Name)) {
 			continue
 		}
 		if err := disconnect(ctx, c, now, s); err != nil {

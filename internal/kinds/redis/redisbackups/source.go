@@ -20,7 +20,7 @@ import (
 // Source adds the Redis Cluster to backups, with all of its shards or with none.
 var Source = kind.BackupSource{
 	Save: save, Download: download, Away: away,
-	Drops: kind.Dropper{Kind: api.DropCluster, Stop: forbidWrites, Resume: allowWrites, SaveOnly: saveOnly, Undo: undo},
+	Drops: kind.Dropper{Kind: api.DropCluster, Stop: checkGates, Resume: checkGates, SaveOnly: saveOnly, Undo: undo},
 	Secrets: func(ctx context.Context, c kind.Controller) (map[string]string, error) {
 		return c.ExistingSecrets(ctx, api.SecretRedisApp)
 	},

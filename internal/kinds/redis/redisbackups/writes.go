@@ -2,62 +2,30 @@ package redisbackups
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 
 	"devctl/api"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/rediscluster"
-	"devctl/internal/redis"
-	topology "devctl/internal/redis/cluster"
 )
 
-// wholeCluster is the subject of its drops.
-var wholeCluster = api.DropCluster.Named("")
+var wholeCluster = rediscluster.Subject
 
-// forbidWrites makes the cluster of a closed stack read-only. While its keys are replaced, clients cannot read them either. They
-// may reach its members without a proxy.
-func forbidWrites(ctx context.Context, c kind.Controller, s kind.State, closed api.StackFacts) error {
-	switch {
-	case closed.IsClosed(api.WholeStack):
-		return setAccess(ctx, c, s, topology.ReadOnly)
-	case closed.IsClosed(wholeCluster):
-		return setAccess(ctx, c, s, topology.NoAccess)
-	}
-	return nil
-}
-
-// allowWrites undoes forbidWrites. It fails while a node is away, whose member may come back without a restart.
-func allowWrites(ctx context.Context, c kind.Controller, s kind.State, opens func(api.DropSubject) bool) error {
-	if !opens(wholeCluster) {
+// checkGates fails until all members that run give clients the access that the drops allow.
+func checkGates(_ context.Context, _ kind.Controller, s kind.State, selected func(api.DropSubject) bool) error {
+	if !selected(wholeCluster) {
 		return nil
 	}
 
-	err := setAccess(ctx, c, s, topology.FullAccess)
-	for _, a := range s.Assignments {
-		if a.Shard > 0 && !s.Live(a.Node) {
-			return errors.Join(err, fmt.Errorf("%s does not respond", a.Node))
-		}
-	}
-	return err
-}
-
-// setAccess changes the rights of clients at all members that run.
-func setAccess(ctx context.Context, c kind.Controller, s kind.State, access topology.Access) (failures error) {
+	gate := rediscluster.Gate(s.Stored())
 	for _, a := range s.Assignments {
 		n, live := s.Node(a.Node)
-		if a.Shard == 0 || !live || s.Units[a.Node][a.Unit].Failed() {
-			continue
-		}
-
-		admin, err := rediscluster.Admin(ctx, c)
-		if err != nil {
-			return err
-		}
-		address := kind.HostPort(n.Address, api.RedisPort(a.Shard))
-		if _, err := redis.Once(ctx, address, admin, topology.SetAccess(s.Deployment.Redis, access)...); err != nil {
-			failures = errors.Join(failures, fmt.Errorf("ask shard %d of the Redis Cluster on %s: %w", a.Shard, a.Node, err))
+		responds := slices.ContainsFunc(n.Redis, func(r api.RedisInstance) bool { return r.Shard == a.Shard })
+		isDown := !live || !responds && s.Units[a.Node][a.Unit].Failed()
+		if a.Shard > 0 && !isDown && !(gate.IsIn(a) && s.Done(a)) {
+			return fmt.Errorf("shard %d of the Redis Cluster on %s has not changed the access of clients yet", a.Shard, a.Node)
 		}
 	}
-	return failures
+	return nil
 }

@@ -22,9 +22,24 @@ func place(d api.Target, current []api.Assignment) []kind.Unit {
 		unit := cluster.MemberUnit(m.shard, image)
 		files, dirs := cluster.Files(d.Redis, m.shard, p.node(m.node), d.Passwords)
 		a := api.Assignment{Node: m.node, Unit: unit.Name, Text: unit.Text, Files: files, Dirs: dirs, Shard: m.shard, Service: api.ServiceRedis}
-		out = append(out, kind.Unit{Assignment: a, Image: image, Reason: m.reason})
+		out = append(out, Gate(d.StackFacts).Apply(kind.Unit{Assignment: a, Image: image, Reason: m.reason}, current))
 	}
 	return out
+}
+
+// Subject is that of the cluster's drops.
+var Subject = api.DropCluster.Named("")
+
+// Gate makes the cluster of a closed stack read-only. While its keys are replaced, clients cannot read them either. They may
+// reach its members without a proxy.
+func Gate(f api.StackFacts) kind.Gate {
+	switch {
+	case f.IsClosed(api.WholeStack):
+		return cluster.ReadOnly.Gate
+	case f.IsClosed(Subject):
+		return cluster.NoAccess.Gate
+	}
+	return cluster.FullAccess.Gate
 }
 
 // Reserves returns the bytes of memory that a member takes, or 0 for another unit.
@@ -46,6 +61,9 @@ func obstacles(d api.Target, current []api.Assignment) []string {
 	out := append(overflow(d), engineObstacles(d, current)...)
 	if have := len(holders); have > 0 && d.Redis.Shards == 0 {
 		out = append(out, fmt.Sprintf("the number of Redis shards cannot change from %d to 0: this would delete all keys", have))
+	}
+	if have := len(holders); have > 0 && d.Redis.Shards != have && d.IsClosed(Subject) {
+		out = append(out, "the number of Redis shards cannot change during the restore or import that `devctl status` lists")
 	}
 	if d.Redis.Shards > 0 && d.Redis.MaxMemory < d.ShardData {
 		out = append(out, fmt.Sprintf("a Redis shard uses %d MiB, which does not fit into a maxmemory of %d MiB (delete keys first)", (d.ShardData-1)>>20+1, d.Redis.MaxMemory>>20))

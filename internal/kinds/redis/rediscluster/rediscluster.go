@@ -75,7 +75,7 @@ func renew(ctx context.Context, n kind.Node, a api.Assignment, files []api.File)
 	}
 	at := kind.HostPort(n.Address, api.RedisPort(a.Shard))
 	err = cluster.Renew(ctx, at, redis.Credentials{User: api.RedisUserAdmin, Password: password}, files)
-	if _, refused := errors.AsType[redis.ReplyError](err); refused { // it does not accept this password either
+	if _, refused := errors.AsType[redis.ReplyError](err); refused {
 		return fmt.Errorf("%w: %w", kind.ErrRefused, err)
 	}
 	return err

@@ -35,12 +35,21 @@ func Copies(d api.Target, current []api.Assignment, copies []scheduler.Instance)
 				u = kind.Unit{Assignment: before[0]}
 			}
 		}
+		u = Gate(d.StackFacts, server).Apply(u, current)
 		if d.ClosesVolume(i.Reach.Volumes...) && !units.IsHalted(u.Text) { // its volume moves
 			u.Text = units.Halt(u.Text)
 		}
 		out = append(out, u)
 	}
 	return out
+}
+
+// Gate shuts the clients of a closed server out, because `redis connect` bypasses the proxies.
+func Gate(f api.StackFacts, server api.RedisServer) kind.Gate {
+	if server.IsSaved() && f.IsClosed(api.DropRedis.Named(server.Name)) {
+		return sentinel.Closed
+	}
+	return sentinel.Open
 }
 
 // copyUnit returns the unit of a copy of a Redis server.

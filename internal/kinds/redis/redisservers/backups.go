@@ -95,7 +95,7 @@ func (k *keeper) postServerData(w http.ResponseWriter, r *http.Request) error {
 
 	subject := api.DropRedis.Named(saved.Name)
 	restore := func(ctx context.Context) error { return k.restoreServer(ctx, w, r, saved, open) }
-	if one, missing := current.servers.find(saved.Name); missing == nil && one.isSaved() && query.Get("replace") == "true" {
+	if one, missing := current.servers.find(saved.Name); missing == nil && one.IsSaved() && query.Get("replace") == "true" {
 		err = backups.Replace(ctx, k.Controller, backups.Replacing(r, subject, name), restore)
 	} else if err = kind.CheckOpen(current.Values, subject); err == nil {
 		err = restore(ctx)

@@ -7,11 +7,10 @@ import (
 	"net/http"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/kinds/backups"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/redis/redishost"
-	"devctl/internal/redis"
-	"devctl/internal/redis/sentinel"
 )
 
 // deleteServer deletes a Redis server, after a backup if it belongs into backups.
@@ -31,14 +30,12 @@ func (k *keeper) deleteServer(w http.ResponseWriter, r *http.Request, now kind.S
 	return backups.Delete(k.Controller, w, r, now, backups.Deletion{
 		DropSubject: api.DropRedis.Named(name),
 		Created:     one.Created,
-		Worthless:   !one.isSaved() || neverRan,
+		Worthless:   !one.IsSaved() || neverRan,
 		Now: func() error {
 			return k.changeServers(r.Context(), func(all *List) error { return all.discard(name) })
 		},
 	})
 }
-
-func (one server) isSaved() bool { return len(api.Saved([]api.RedisServer{one.RedisServer})) > 0 }
 
 // checkUnused refuses a server that a service names. Without its data, such a server blocks each deployment, also one
 // that would remove the line. So it may go, and its services get a new one.
@@ -52,48 +49,39 @@ func (s state) checkUnused(name string) error {
 	return nil
 }
 
-// lockOut disables the user of clients at closed servers, and closes its connections. Only the primary has to confirm it.
-func lockOut(ctx context.Context, _ kind.Controller, now kind.State, closed api.StackFacts) (failures error) {
+// checkShut fails until the primaries of the closed servers have shut their clients out.
+func checkShut(_ context.Context, _ kind.Controller, now kind.State, closed func(api.DropSubject) bool) (failures error) {
 	s := stateOf(now)
-	commands := []redis.Command{{"ACL", "SETUSER", "default", "off"}, {"CLIENT", "KILL", "USER", "default"}}
-	for _, one := range s.servers.All {
-		if !one.isSaved() || !closed.IsClosed(api.DropRedis.Named(one.Name)) {
-			continue
-		}
-
-		primary, failure := s.primary(one.RedisServer)
-		for _, address := range s.copies(one.RedisServer) {
-			if _, err := redis.Once(ctx, address, sentinel.Manager(s.manager), commands...); address == primary {
-				failure = err
-			}
-		}
-		if failure != nil {
-			failures = errors.Join(failures, fmt.Errorf("ask Redis server %s: %w", one.Name, failure))
+	for _, one := range s.selected(closed) {
+		if _, err := s.primary(one.RedisServer); err != nil {
+			failures = errors.Join(failures, fmt.Errorf("ask Redis server %s: %w", one.Name, err))
 		}
 	}
-	return failures
+	return errors.Join(failures, s.checkGates(closed))
 }
 
-// letIn undoes lockOut. It fails while a member is away, because that may come back without a restart.
-func letIn(ctx context.Context, _ kind.Controller, now kind.State, opens func(api.DropSubject) bool) (failures error) {
-	s := stateOf(now)
-	enable := redis.Command{"ACL", "SETUSER", "default", "on"}
-	for _, one := range s.servers.All {
-		if !one.isSaved() || !opens(api.DropRedis.Named(one.Name)) {
-			continue
-		}
+// checkOpen fails until the selected servers take clients again. A primary that is away learns that when it returns.
+func checkOpen(_ context.Context, _ kind.Controller, now kind.State, opens func(api.DropSubject) bool) error {
+	return stateOf(now).checkGates(opens)
+}
 
-		members := s.copies(one.RedisServer)
-		if len(members) < len(s.assigned(one.RedisServer)) {
-			failures = errors.Join(failures, fmt.Errorf("a node of Redis server %s does not respond", one.Name))
-		}
-		for _, address := range members {
-			if _, err := redis.Once(ctx, address, sentinel.Manager(s.manager), enable); err != nil {
-				failures = errors.Join(failures, fmt.Errorf("ask Redis server %s: %w", one.Name, err))
+// checkGates fails until the primaries on live nodes have applied their gates.
+func (s state) checkGates(selected func(api.DropSubject) bool) error {
+	facts := s.Stored()
+	for _, one := range s.selected(selected) {
+		for _, a := range s.assigned(one.RedisServer) {
+			applied := redishost.Gate(facts, one.RedisServer).IsIn(a) && s.Done(a)
+			if a.Instance.Number == max(1, one.Primary) && s.Live(a.Node) && !applied {
+				return fmt.Errorf("the primary of Redis server %s on %s has not changed the access of clients yet", one.Name, a.Node)
 			}
 		}
 	}
-	return failures
+	return nil
+}
+
+// selected returns the servers with data that a drop is about.
+func (s state) selected(has func(api.DropSubject) bool) []server {
+	return lists.Filter(s.servers.All, func(one server) bool { return one.IsSaved() && has(api.DropRedis.Named(one.Name)) })
 }
 
 func isEmpty(ctx context.Context, _ kind.Controller, now kind.State, d api.Drop) (bool, error) {

@@ -58,7 +58,7 @@ func (k *keeper) postImport(w http.ResponseWriter, r *http.Request) error {
 
 	file := httpbody.Reader(w, r.Body)
 	write := func(ctx context.Context) error { return k.importKeys(ctx, one, file) }
-	if one.isSaved() {
+	if one.IsSaved() {
 		err = backups.Replace(ctx, k.Controller, backups.Replacing(r, api.DropRedis.Named(one.Name), ""), write)
 	} else {
 		err = write(ctx)

@@ -15,7 +15,7 @@ import (
 var Source = kind.BackupSource{
 	Save: saveServers, Away: serversAway, Secrets: savedSecrets,
 	Drops: kind.Dropper{
-		Kind: api.DropRedis, Stop: lockOut, Resume: letIn, Empty: isEmpty, SaveOnly: saveOnly, Undo: undo, Delete: deleteSaved,
+		Kind: api.DropRedis, Stop: checkShut, Resume: checkOpen, Empty: isEmpty, SaveOnly: saveOnly, Undo: undo, Delete: deleteSaved,
 	},
 	Download: func(ctx context.Context, c kind.BackupClient, d *backup.Draft) error {
 		addServers(ctx, d, c.Assigned.Servers, c.After, func(name string) (io.ReadCloser, error) { return c.ServerData(ctx, name) })

@@ -76,7 +76,7 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 
 		unit := s.Units[a.Node][a.Unit]
 		// After a change, the old configuration is still assigned for a moment.
-		latest := slices.ContainsFunc(a.Files, func(f api.File) bool { return strings.HasPrefix(f.Content, config) })
+		latest := slices.ContainsFunc(sentinel.Open(a.Files), func(f api.File) bool { return strings.HasPrefix(f.Content, config) })
 		latest = latest && valkey.Runs(a) == (one.Engine == api.EngineValkey)
 		switch {
 		case !s.Live(a.Node):

@@ -178,7 +178,9 @@ func (j *Job) complete(s kind.State) (address string, err error) {
 		err = cmp.Or(j.checkOpen(s), j.checkAbsent(s))
 	case Discard:
 		err = j.checkAbsent(s)
-	case Swap, Fill, Merge:
+	case Swap, Merge: // the volume may have moved since the files were staged
+		err = cmp.Or(j.checkOpen(s), j.checkPresent(s))
+	case Fill:
 		err = j.checkOpen(s)
 	}
 	return node.Address, cmp.Or(j.check(), err)

@@ -67,7 +67,7 @@ func checkUnused(s kind.State, name string) error {
 }
 
 // endCommands removes the containers of `devctl run` that mount closed volumes. They have no unit that could stop.
-func endCommands(ctx context.Context, c kind.Controller, s kind.State, closed api.StackFacts) (failures error) {
+func endCommands(ctx context.Context, c kind.Controller, s kind.State, closed func(api.DropSubject) bool) (failures error) {
 	if !On(*s.Deployment) {
 		return nil
 	}
@@ -81,11 +81,11 @@ func endCommands(ctx context.Context, c kind.Controller, s kind.State, closed ap
 }
 
 // closedVolumes returns the closed volumes of services, by the nodes that have a copy.
-func closedVolumes(s kind.State, closed api.StackFacts) map[string][]string {
+func closedVolumes(s kind.State, closed func(api.DropSubject) bool) map[string][]string {
 	facts := s.Stored()
 	out := map[string][]string{}
 	for _, name := range facts.ServiceVolumes() {
-		if !closed.IsClosed(api.DropVolume.Named(name)) {
+		if !closed(api.DropVolume.Named(name)) {
 			continue
 		}
 
