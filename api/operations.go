@@ -76,31 +76,6 @@ func (b BackupStatus) Operations() (all []Operation) {
 	return all
 }
 
-// NoArchive is the archive of a PostgreSQL server that a restore has created, until it has its data.
-const NoArchive = "0"
-
-// Fillings returns the unfinished restores into new or empty servers. They replace nothing, so a mark on the server is their record.
-func (f StackFacts) Fillings() (all []Operation) {
-	add := func(subject DropSubject, next string) {
-		all = append(all, Operation{
-			Action: ActivityRestore, Subject: subject.Title(), Step: string(DropRestoring),
-			Next: fmt.Sprintf("if it has stopped, %s finishes it, and `devctl %s delete %s` cancels it", next, subject.Kind, subject.Name),
-		})
-	}
-
-	for _, s := range f.Servers {
-		if s.Restoring != "" && !s.Deleted {
-			add(DropRedis.Named(s.Name), Drop{DropSubject: DropRedis.Named(s.Name), From: s.Restoring}.again())
-		}
-	}
-	for _, s := range f.Postgres {
-		if s.Archive == NoArchive && !s.Deleted {
-			add(DropPostgres.Named(s.Name), "the same command")
-		}
-	}
-	return all
-}
-
 // Operation describes a drop that has work left.
 func (d Drop) Operation() Operation {
 	o := Operation{Action: d.Does(), Subject: d.Title(), Holder: d.Holder, Step: string(d.Step), Begun: d.Begun}
