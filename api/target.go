@@ -25,6 +25,8 @@ type StackFacts struct {
 	Postgres []PostgresServer `json:"postgres,omitempty"`
 	// Environments run next to the services, see WithEnvironments.
 	Environments []Environment `json:"environments,omitempty"`
+	// MaintenancePages are in the order in which users have switched them on.
+	MaintenancePages []MaintenancePage `json:"maintenancePages,omitempty"`
 	// Passwords are the SHA-256 of all valid passwords by secret, for those that are being replaced.
 	Passwords map[string][]string `json:"passwords,omitempty"`
 	// Scaled is what the load has changed.
