@@ -112,7 +112,8 @@ func (c Copy) defaults() map[string]string {
 	mib := c.Server.Memory >> 20
 	out := map[string]string{
 		"shared_buffers": fmt.Sprint(mib/4, "MB"), "effective_cache_size": fmt.Sprint(mib*3/4, "MB"),
-		"log_line_prefix": "%q%u@%d ", "log_checkpoints": "off",
+		"log_line_prefix": "%q%u@%d ", "log_checkpoints": "off", "log_min_duration_statement": "1s",
+		"log_parameter_max_length": "0", "auto_explain.log_parameter_max_length": "0", // parameters are users' data
 	}
 	if slices.Contains(c.Libraries, "pg_cron") { // it only works in one database, and nothing listens on localhost
 		out["cron.database_name"], out["cron.use_background_workers"] = c.Server.Name, "on"

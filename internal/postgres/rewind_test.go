@@ -16,7 +16,7 @@ import (
 )
 
 // rewind lets a replica take over, and rewinds the old primary just after the new one has ended a segment. The
-// background writer is stopped, because it logs a record after pg_switch_wal, though none after archive_timeout.
+// background writer is stopped, because it logs a record after pg_switch_wal.
 const rewind = `cd /data
 initdb --no-sync --data-checksums --set wal_keep_size=200MB --set autovacuum=off old
 pg_ctl start -D old -l old.log -o '-p 5001'

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"devctl/internal/base/lists"
 )
 
 // CheckSettings returns why users cannot have some of these settings, by their names.
@@ -82,13 +84,15 @@ func (s Session) HasSettings(ctx context.Context) (loaded, pending bool, err err
 var exemptions = []string{
 	"statement_timeout = 0", "transaction_timeout = 0", "lock_timeout = 0", "idle_session_timeout = 0",
 	"idle_in_transaction_session_timeout = 0", "default_transaction_isolation = 'read committed'",
+	"log_min_duration_statement = -1", // statements that set passwords may wait for a replica
 }
 
 // Exempt gives the superuser and the replicas their exemptions. It needs the primary.
 func (s Session) Exempt(ctx context.Context) error {
-	lacking, err := s.query(ctx, fmt.Sprintf(
-		"SELECT rolname FROM pg_roles WHERE rolname IN (%s, %s) AND coalesce(cardinality(rolconfig), 0) < %d",
-		literal(Superuser), literal(Replicator), len(exemptions)))
+	names := lists.Map(exemptions, func(setting string) string { return strings.Fields(setting)[0] })
+	lacking, err := s.query(ctx, fmt.Sprintf(`SELECT rolname FROM pg_roles WHERE rolname IN (%s, %s)
+		AND NOT ARRAY(SELECT split_part(unnest(rolconfig), '=', 1)) @> '{%s}'`,
+		literal(Superuser), literal(Replicator), strings.Join(names, ",")))
 	if len(lacking) == 0 {
 		return err
 	}

@@ -10,8 +10,8 @@ The spec is from ` + "`stack init`" + `. The servers are containers, and HAProxy
 Each app gets a POST on a new connection every 200 ms. A wait lasts from the start of a request until it, or a later one, has succeeded. The table has the longest wait of each app, from one run.
 In the last row, the bound is for the blog's neighbours.
 
-All three servers share two CPUs with the clients, and WireGuard runs outside the kernel. So the wait for [a full WAL segment](limits.md#postgresql) takes seconds, and is the longest one in the two releases of the shop.
-In a switchover, Patroni sleeps for a second after the old primary has stopped, and the drain and the promotion take the rest.
+All three servers share two CPUs with the clients, and WireGuard runs outside the kernel.
+A switchover consists of the drain, the stop of the old primary, and the promotion.
 
 The server that dies has just got the primary, and may still lead etcd and the controllers. Their elections then take about six seconds, and only the next leader reschedules the apps.
 Meanwhile, the load balancer sends it every third visitor until its health checks fail. Here it tries another server after a second. Without that setting, those requests fail.

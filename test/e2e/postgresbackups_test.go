@@ -49,6 +49,11 @@ func TestPostgresBackups(t *testing.T) {
 	firstURL := url(t)
 	sql(t, "shop", "CREATE TABLE words AS SELECT 'a' AS word")
 	s.must(t, "backup", "create")
+	position := sql(t, "shop", "SELECT pg_current_wal_lsn()")
+	s.must(t, "backup", "create")
+	if bytes := sql(t, "shop", "SELECT pg_current_wal_lsn() - '"+position+"'"); len(bytes) > len("999999") {
+		t.Errorf("a backup has sent %s bytes to the replica", bytes)
+	}
 	s.must(t, "postgres", "switchover", "shop")
 	firstKey := onlyFile(t, filepath.Join(s.home, "backup-keys", s.name))
 	sql(t, "shop", "INSERT INTO words VALUES ('b')")

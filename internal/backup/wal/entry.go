@@ -32,13 +32,14 @@ type Kind string
 // A base backup has several pieces. Its entry of the kind Base is written last.
 const (
 	Changes Kind = "wal"     // one segment of the log
+	Tail    Kind = "tail"    // the bytes that a segment has gained while it is not complete
 	History Kind = "history" // where a timeline has left its parents, after a failover
 	Base    Kind = "base"
 	Piece   Kind = "piece"
 	Deleted Kind = "deleted" // is empty, and says that a user has deleted the server
 )
 
-// Entry is one file of an archive. Its time is that of the end of its segment.
+// Entry is one file of an archive. Its time is that of the end of its segment, or of its tail.
 type Entry struct {
 	Point
 	Kind Kind
@@ -46,18 +47,24 @@ type Entry struct {
 	Segment Segment
 	// Number counts the pieces of a base backup from 0. For Base, it is how many there are.
 	Number int
+	// From and End are the offsets of a Tail in its segment.
+	From, End int
 }
 
 // MaxSize is the limit for the content of an entry, in bytes. A segment that cannot be compressed fits.
-const MaxSize = segmentSize + 1<<20
+const MaxSize = SegmentSize + 1<<20
 
 const timeFormat = "20060102T150405.000Z"
 
-var entryName = regexp.MustCompile(`^([a-z0-9][a-z0-9_-]*)_([0-9A-Za-z.]+)_([0-9a-f]+)_([0-9T.]+Z)_([0-9A-F]{24})\.(wal|history|base|piece|deleted)\.([0-9]{1,9})$`)
+var entryName = regexp.MustCompile(`^([a-z0-9][a-z0-9_-]*)_([0-9A-Za-z.]+)_([0-9a-f]+)_([0-9T.]+Z)_([0-9A-F]{24})\.(wal|tail|history|base|piece|deleted)\.([0-9]{1,9})(?:-([0-9]{1,9}))?$`)
 
 // Name returns the name of the entry's file. It starts with Prefix.
 func (e Entry) Name() string {
-	return fmt.Sprintf("%s%s_%s_%s_%s.%s.%d", Prefix(e.Server), e.ID, e.KeyID, e.Time.UTC().Format(timeFormat), e.Segment, e.Kind, e.Number)
+	name := fmt.Sprintf("%s%s_%s_%s_%s.%s", Prefix(e.Server), e.ID, e.KeyID, e.Time.UTC().Format(timeFormat), e.Segment, e.Kind)
+	if e.Kind == Tail {
+		return fmt.Sprintf("%s.%d-%d", name, e.From, e.End)
+	}
+	return fmt.Sprintf("%s.%d", name, e.Number)
 }
 
 // Prefix returns how the names of a server's entries start. Without a server, it returns "".
@@ -77,6 +84,11 @@ func Parse(name string) (e Entry, valid bool) {
 	e.Archive, e.Kind = Archive{Server: part[1], ID: part[2], KeyID: part[3]}, Kind(part[6])
 	e.Time, _ = time.Parse(timeFormat, part[4])
 	e.Segment, _ = ParseSegment(part[5])
+	if e.Kind == Tail {
+		e.From, _ = strconv.Atoi(part[7])
+		e.End, _ = strconv.Atoi(part[8])
+		return e, e.From < e.End && e.End < SegmentSize && e.Name() == name
+	}
 	e.Number, _ = strconv.Atoi(part[7])
 	return e, e.Name() == name // this also finds what the parsers have refused
 }
@@ -97,11 +109,11 @@ type Segment struct {
 	Number   uint64
 }
 
-// segmentSize is PostgreSQL's default, in bytes.
-const segmentSize = 16 << 20
+// SegmentSize is PostgreSQL's default, in bytes.
+const SegmentSize = 16 << 20
 
 // perLog is how many segments share the middle part of their names.
-const perLog = 1 << 32 / segmentSize
+const perLog = 1 << 32 / SegmentSize
 
 // String returns the name that PostgreSQL gives the segment.
 func (s Segment) String() string {
@@ -109,7 +121,7 @@ func (s Segment) String() string {
 }
 
 // Start returns the position of its first byte in the log.
-func (s Segment) Start() uint64 { return s.Number * segmentSize }
+func (s Segment) Start() uint64 { return s.Number * SegmentSize }
 
 // ParseSegment returns the segment with this name.
 func ParseSegment(name string) (s Segment, valid bool) {

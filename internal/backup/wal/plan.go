@@ -14,11 +14,14 @@ type index struct {
 	pieces    map[int64][]Entry
 	segments  map[uint64][]Entry // by their number, one for each timeline
 	histories map[uint32]Entry
+	// tails follow each other from the start of a segment that is not complete. The first one is also in segments.
+	tails map[Segment][]Entry
 }
 
 // indexOf needs entries that are sorted by time.
 func indexOf(entries []Entry) index {
 	x := index{pieces: map[int64][]Entry{}, segments: map[uint64][]Entry{}, histories: map[uint32]Entry{}}
+	tails := map[Segment][]Entry{}
 	for _, e := range entries {
 		switch same := x.segments[e.Segment.Number]; e.Kind {
 		case Base:
@@ -27,6 +30,8 @@ func indexOf(entries []Entry) index {
 			x.pieces[e.Time.UnixMilli()] = append(x.pieces[e.Time.UnixMilli()], e)
 		case History:
 			x.histories[e.Segment.Timeline] = e
+		case Tail:
+			tails[e.Segment] = append(tails[e.Segment], e)
 		case Changes:
 			if !slices.ContainsFunc(same, func(other Entry) bool { return other.Segment == e.Segment }) { // two copies may archive it
 				x.segments[e.Segment.Number] = append(same, e)
@@ -34,11 +39,51 @@ func indexOf(entries []Entry) index {
 		}
 	}
 	x.bases = slices.DeleteFunc(x.bases, func(b Entry) bool { return len(x.pieces[b.Time.UnixMilli()]) != b.Number })
+
+	x.tails = map[Segment][]Entry{}
+	for segment, all := range tails {
+		complete := slices.ContainsFunc(x.segments[segment.Number], func(e Entry) bool { return e.Segment == segment })
+		if joined := join(all); !complete && len(joined) > 0 {
+			x.tails[segment] = joined
+			x.segments[segment.Number] = append(x.segments[segment.Number], joined[0])
+		}
+	}
 	return x
 }
 
-// next returns the segment that follows e. It prefers the latest timeline, because a former primary may have written more.
+// join returns the tails that lead from the start of their segment to the latest time. They must be sorted by time.
+func join(tails []Entry) (joined []Entry) {
+	type link struct {
+		Entry
+		before *link
+	}
+	var last *link
+	endsAt := map[int]*link{}
+	for _, e := range tails {
+		if before := endsAt[e.From]; before != nil || e.From == 0 {
+			last = &link{e, before}
+			endsAt[e.End] = last
+		}
+	}
+
+	for ; last != nil; last = last.before {
+		joined = append(joined, last.Entry)
+	}
+	slices.Reverse(joined)
+	return joined
+}
+
+// next returns the entry that follows e. It prefers the latest timeline, because a former primary may have written more.
 func (x index) next(e Entry) (next Entry, found bool) {
+	if e.Kind == Tail {
+		tails := x.tails[e.Segment]
+		at, found := slices.BinarySearchFunc(tails, e.End, func(t Entry, offset int) int { return cmp.Compare(t.From, offset) })
+		if !found {
+			return Entry{}, false
+		}
+		return tails[at], true
+	}
+
 	for _, s := range x.segments[e.Segment.Number+1] {
 		_, known := x.histories[s.Segment.Timeline]
 		if line := s.Segment.Timeline; (line == e.Segment.Timeline || line > e.Segment.Timeline && known) && line > next.Segment.Timeline {
@@ -81,28 +126,36 @@ func End(r api.PostgresRange) Point {
 	return Point{Archive{Server: r.Server, ID: r.Archive, KeyID: r.KeyID}, r.Until}
 }
 
-// LastBase returns the time of an archive's latest base backup. broken is set if the log has a gap after it.
-func LastBase(all []Entry, of Archive) (taken time.Time, broken bool) {
+// Head is the part of an archive from its latest base backup on. It is zero without one.
+type Head struct {
+	Base   time.Time
+	Newest Entry // the last one that follows without a gap
+	Broken bool  // the log continues after a gap
+}
+
+// HeadOf returns the head of an archive.
+func HeadOf(all []Entry, of Archive) Head {
 	entries := byArchive(all)[of]
 	x := indexOf(entries)
 	if len(x.bases) == 0 {
-		return time.Time{}, false
+		return Head{}
 	}
 	base := x.bases[len(x.bases)-1]
 	end := x.end(base)
-	return base.Time, slices.ContainsFunc(entries, func(e Entry) bool {
+	broken := slices.ContainsFunc(entries, func(e Entry) bool {
 		later := e.Segment.Number > end.Segment.Number && e.Segment.Timeline >= end.Segment.Timeline
 		forked := e.Segment.Number <= base.Segment.Number && e.Segment.Timeline > base.Segment.Timeline // a replica that lagged took over
-		return e.Kind == Changes && (later || forked)
+		return (e.Kind == Changes || e.Kind == Tail) && (later || forked)
 	})
+	return Head{Base: base.Time, Newest: end, Broken: broken}
 }
 
 // Plan is what a restore reads.
 type Plan struct {
 	Base   Entry
 	Pieces []Entry
-	Log    []Entry // segments and histories
-	// Last is the last segment that PostgreSQL may need. It is Base if there is none.
+	Log    []Entry // segments, tails and histories
+	// Last is the last segment or tail that PostgreSQL may need. It is Base if there is none.
 	Last Entry
 }
 
@@ -120,7 +173,7 @@ func (x index) plan(to time.Time) (Plan, bool) {
 			continue
 		}
 		p := Plan{Base: base, Pieces: x.pieces[base.Time.UnixMilli()], Last: base}
-		// It takes one segment more than the times ask for, because a commit gets its time before it is written.
+		// It takes one entry more than the times ask for, because a commit gets its time before it is written.
 		for enough := base.Time.Equal(to); !enough; {
 			next, found := x.next(p.Last)
 			if !found {
@@ -129,7 +182,7 @@ func (x index) plan(to time.Time) (Plan, bool) {
 			if next.Segment.Timeline != p.Last.Segment.Timeline {
 				p.Log = append(p.Log, x.histories[next.Segment.Timeline])
 			}
-			p.Log = append(p.Log, x.segments[next.Segment.Number]...) // the histories decide among the timelines
+			p.Log = append(p.Log, x.filesOf(next)...)
 			enough, p.Last = !p.Last.Time.Before(to), next
 		}
 		if !p.Last.Time.Before(to) {
@@ -137,6 +190,14 @@ func (x index) plan(to time.Time) (Plan, bool) {
 		}
 	}
 	return Plan{}, false
+}
+
+// filesOf returns what a restore reads for an entry of the log. The histories decide among the timelines of a segment.
+func (x index) filesOf(e Entry) []Entry {
+	if e.Kind == Tail {
+		return []Entry{e}
+	}
+	return slices.DeleteFunc(slices.Clone(x.segments[e.Segment.Number]), func(other Entry) bool { return other.Kind == Tail })
 }
 
 // Expired returns the entries that no restore needs, if all times since the horizon and the given points have to stay. The last

@@ -17,12 +17,15 @@ var (
 
 func hour(n float64) time.Time { return start.Add(time.Duration(n * float64(time.Hour))) }
 
-var kinds = map[byte]wal.Kind{'w': wal.Changes, 'h': wal.History, 'b': wal.Base, 'p': wal.Piece}
+var kinds = map[byte]wal.Kind{'w': wal.Changes, 'h': wal.History, 'b': wal.Base, 'p': wal.Piece, 't': wal.Tail}
 
 // entries reads words such as w1.5@3: segment 5 of timeline 1, which ended at 3 o'clock. A base backup needs one piece.
+// A tail also has its offsets, as in t1.5@3:0-8.
 func entries(of wal.Archive, words string) (out []wal.Entry) {
 	for word := range strings.FieldsSeq(words) {
 		e, at := wal.Entry{Kind: kinds[word[0]]}, 0.0
+		word, offsets, _ := strings.Cut(word, ":")
+		_, _ = fmt.Sscanf(offsets, "%d-%d", &e.From, &e.End) // only a tail has them
 		if _, err := fmt.Sscanf(word[1:], "%d.%d@%g", &e.Segment.Timeline, &e.Segment.Number, &at); err != nil {
 			panic(err)
 		}
@@ -51,6 +54,15 @@ func TestNames(t *testing.T) {
 	}
 	for _, bad := range []string{"", "../" + name, name + "\n", strings.Replace(name, "1122", "1322", 1), strings.Replace(name, "00FF", "0100", 1), name[:len(name)-2] + "012"} {
 		if _, valid := wal.Parse(bad); valid {
+			t.Errorf("%q is valid", bad)
+		}
+	}
+	tail := strings.Replace(name, "base.12", "tail.8-4096", 1)
+	if e, valid := wal.Parse(tail); !valid || e.Kind != wal.Tail || e.From != 8 || e.End != 4096 {
+		t.Errorf("got %+v, %v", e, valid)
+	}
+	for _, bad := range []string{"base.1-2", "tail.8", "tail.8-8", "tail.0-16777216"} {
+		if _, valid := wal.Parse(strings.Replace(name, "base.12", bad, 1)); valid {
 			t.Errorf("%q is valid", bad)
 		}
 	}
@@ -83,13 +95,23 @@ func TestRanges(t *testing.T) {
 		"without its history":    {"p1.1@1 b1.1@1 w1.2@2 w2.3@3", "1-2", true},
 		"the old primary writes": {"p1.1@1 b1.1@1 h2.0@1.5 w2.2@2 w1.2@3 w1.3@4", "1-2", false},
 		"a replica that lagged":  {"p1.3@1 b1.3@1 h2.0@1.5 w2.2@2", "1-1", true},
+
+		"tails":                            {"p1.1@1 b1.1@1 t1.2@2:0-8 t1.2@3:8-16", "1-3", false},
+		"a lost tail":                      {"p1.1@1 b1.1@1 t1.2@2:0-8 t1.2@4:16-24", "1-2", false},
+		"it is sent again":                 {"p1.1@1 b1.1@1 t1.2@2:0-8 t1.2@4:16-24 t1.2@5:0-32", "1-5", false},
+		"the first tail is lost":           {"p1.1@1 b1.1@1 t1.2@3:8-16", "1-1", true},
+		"a segment replaces its tails":     {"p1.1@1 b1.1@1 t1.2@2:0-8 w1.2@3 t1.3@4:0-8", "1-4", false},
+		"tails do not replace a segment":   {"p1.1@1 b1.1@1 t1.2@2:0-8 t1.3@4:0-8", "1-2", true},
+		"a failover within tails":          {"p1.1@1 b1.1@1 t1.2@2:0-80 h2.0@2.5 t2.2@3:0-16", "1-3", false},
+		"tails beat the old primary":       {"p1.1@1 b1.1@1 h2.0@1.5 t2.2@2:0-8 w1.2@3 t1.3@4:0-8", "1-2", false},
+		"a lagging replica only has tails": {"p1.3@1 b1.3@1 h2.0@1.5 t2.2@2:0-8", "1-1", true},
 	} {
 		all := entries(first, tc.entries)
 		var got []string
 		for _, r := range wal.Ranges(all) {
 			got = append(got, fmt.Sprintf("%g-%g", r.From.Sub(start).Hours(), r.Until.Sub(start).Hours()))
 		}
-		if _, broken := wal.LastBase(all, first); strings.Join(got, " ") != tc.ranges || broken != tc.broken {
+		if broken := wal.HeadOf(all, first).Broken; strings.Join(got, " ") != tc.ranges || broken != tc.broken {
 			t.Errorf("%s: ranges %v, broken %v; want %s, %v", name, got, broken, tc.ranges, tc.broken)
 		}
 	}
@@ -112,6 +134,28 @@ func TestPlan(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("to %g: %q, want %q", to, got, want)
+		}
+	}
+}
+
+func TestPlanWithTails(t *testing.T) {
+	t.Parallel()
+	const base = "p1.1@1 b1.1@1 "
+	for name, tc := range map[string]struct {
+		log  string
+		to   float64
+		want string
+	}{
+		"one tail more than the time": {"t1.2@2:0-8 t1.2@3:8-16 t1.2@4:16-24", 1.5, "t1.2@2 t1.2@3"},
+		"the complete segment":        {"t1.2@2:0-8 w1.2@3 t1.3@4:0-8 t1.3@5:8-16", 2, "w1.2@3 t1.3@4"},
+		"tails that overlap":          {"t1.2@2:0-8 t1.2@3:8-16 t1.2@4:8-24 t1.2@5:24-32", 5, "t1.2@2 t1.2@4 t1.2@5"},
+		"another copy starts again":   {"t1.2@2:0-80 t1.2@3:0-8 t1.2@4:8-16", 4, "t1.2@3 t1.2@4"},
+		"only the new timeline":       {"t1.2@2:0-8 h2.0@2.5 t2.2@3:0-16", 2, "h2.0@2.5 t2.2@3"},
+		"no tail next to a segment":   {"t1.2@2:0-8 h2.0@2.5 w2.2@3", 3, "h2.0@2.5 w2.2@3"},
+	} {
+		plan, found := wal.PlanFor(entries(first, base+tc.log), wal.Point{Archive: first, Time: hour(tc.to)})
+		if got := words(plan.Log); !found || got != tc.want {
+			t.Errorf("%s: %q, want %q", name, got, tc.want)
 		}
 	}
 }

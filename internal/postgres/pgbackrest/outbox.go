@@ -92,25 +92,35 @@ func (o Outbox) Prepare(ctx context.Context, run Runner, s api.PostgresServer) e
 	return err
 }
 
-// Mark lets a primary archive all its commits now. The segment with the last of them ends after the returned time, and no earlier
+// Mark adds a commit to the log of a primary. The segment or tail with it ends after the returned time, and no earlier
 // one does.
 func Mark(ctx context.Context, run Runner) (time.Time, error) {
 	at := time.Now().Add(2 * tick).Truncate(time.Millisecond)
 	if err := backoff.Sleep(ctx, time.Until(at)); err != nil {
 		return at, err
 	}
-	// Without a commit, an idle server would not switch. It must not wait for replicas, which may be down.
-	_, err := run(ctx, "psql", "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", "--dbname=postgres",
-		"--command=SET synchronous_commit = local", "--command=SELECT pg_current_xact_id()", "--command=SELECT pg_switch_wal()")
+	_, err := run.psql(ctx, "--command=SELECT pg_current_xact_id()")
 	return at, err
 }
 
-// File is a file that PostgreSQL has archived.
+// EndSegment lets a primary archive its current segment. It pads the segment, and commits wait until a replica has all of it.
+func EndSegment(ctx context.Context, run Runner) error {
+	_, err := run.psql(ctx, "--command=SELECT pg_switch_wal()")
+	return err
+}
+
+// File is a file that PostgreSQL has archived, or a tail of its current segment.
 type File struct {
 	Archive string    `json:"archive"`
 	Name    string    `json:"name"`
 	Time    time.Time `json:"time"` // of its last change
+	// From and End are the offsets of a tail.
+	From int `json:"from,omitempty"`
+	End  int `json:"end,omitempty"`
 }
+
+// IsTail reports whether f is only a part of its segment.
+func (f File) IsTail() bool { return f.End > 0 }
 
 var fileName = regexp.MustCompile(`^[0-9A-F]{8,24}(\.[0-9A-Za-z.]+)?$`)
 
@@ -124,9 +134,6 @@ func (o Outbox) names(folder string) (out []string) {
 	}
 	return out
 }
-
-// Empty reports whether no file waits.
-func (o Outbox) Empty() bool { return len(o.names(ready)) == 0 }
 
 // pushed returns where a file is in the repository. It is missing if pgBackRest has dropped it.
 func (o Outbox) pushed(name string) (found []string) {
@@ -144,7 +151,7 @@ func (o Outbox) describe(folder, name string) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	return File{o.Archive, name, stat.ModTime().Add(tick).Truncate(time.Millisecond).UTC()}, nil
+	return File{Archive: o.Archive, Name: name, Time: stat.ModTime().Add(tick).Truncate(time.Millisecond).UTC()}, nil
 }
 
 // Next returns the oldest file that waits, or nil.

@@ -28,6 +28,8 @@ type Replay struct {
 	// before it, but no earlier one.
 	Base wal.Segment `json:"base"`
 	Last wal.Segment `json:"last"`
+	// End is how many bytes of Last its tails have. It is 0 for a complete segment.
+	End int `json:"end,omitempty"`
 }
 
 // maxProcesses limits how many files a restore unpacks at once, because the node also runs services.
@@ -37,7 +39,7 @@ const maxProcesses = 4
 // data must sync its file system.
 func (r Replay) Run(ctx context.Context, run Runner) error {
 	processes := fmt.Sprint("--process-max=", min(runtime.NumCPU(), maxProcesses))
-	if _, err := run(ctx, restoreCommand("restore", "--type=none", processes)...); err != nil {
+	if err := run.script(ctx, r.joinTails()+`exec "$@"`, restoreCommand("restore", "--type=none", processes)...); err != nil {
 		return err
 	}
 	if r.To.IsZero() {
@@ -63,9 +65,6 @@ func restoreCommand(args ...string) []string {
 		"--repo1-path=" + RepoDir, "--pg1-path=" + DataDir,
 	}, args...)
 }
-
-// archiveGet copies a file of the log from the repository. Its name and the destination follow.
-var archiveGet = strings.Join(restoreCommand("archive-get"), " ")
 
 // shell returns the command that runs a script in workDir, up to its first error.
 func shell(script string, args ...string) []string {
@@ -103,13 +102,13 @@ func (r Replay) replay(ctx context.Context, run Runner, target ...string) (histo
 	}
 	recovery := []string{
 		"--hot_standby=off", "--recovery_target_action=promote", "--recovery_target_timeline=" + timeline,
-		"--restore_command=" + archiveGet + " %f %p",
+		"--restore_command=" + archiveGet("%f", "%p"),
 		"--recovery_prefetch=off", "--max_wal_size=64MB", "--checkpoint_completion_target=0", // so few segments are on the disk
 	}
 	return run(ctx, shell(replayScript, slices.Concat(standalone, recovery, target)...)...)
 }
 
-// checkEnd fails unless the replay has reached the last segment. Without a target, PostgreSQL takes any segment that it
+// checkEnd fails unless the replay has reached the last segment, and the end of its tails. Without a target, PostgreSQL takes any record that it
 // cannot read for the end.
 func (r Replay) checkEnd(histories string) error {
 	lines := strings.Split(strings.TrimSpace(histories), "\n")
@@ -117,8 +116,8 @@ func (r Replay) checkEnd(histories string) error {
 	if _, err := fmt.Sscanf(lines[len(lines)-1], "%d %X/%X", &parent, &high, &low); err != nil {
 		return fmt.Errorf("read where the replay has ended: %w", err)
 	}
-	if high<<32+low <= r.Last.Start() {
-		return fmt.Errorf("the log cannot be read after position %X/%X, which is before segment %s", high, low, r.Last)
+	if high<<32+low < r.Last.Start()+uint64(max(r.End, 1)) {
+		return fmt.Errorf("the log cannot be read after position %X/%X, but it ends in segment %s", high, low, r.Last)
 	}
 	return nil
 }

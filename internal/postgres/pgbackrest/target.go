@@ -1,6 +1,7 @@
 package pgbackrest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -43,13 +44,17 @@ func (r Replay) dumpScript(first wal.Segment) string {
 	for file := first; file.Number <= r.Last.Number; file.Number++ {
 		var tries []string
 		for from := file; from.Timeline >= max(r.Base.Timeline, 1); from.Timeline-- {
-			tries = append(tries, fmt.Sprintf("%s %s %s/%s >&2", archiveGet, from, workDir, file))
+			tries = append(tries, archiveGet(from.String(), workDir+"/"+file.String())+" >&2")
 		}
 		fmt.Fprintln(&script, strings.Join(tries, " || "))
 	}
-	fmt.Fprintf(&script, "TZ=UTC pg_waldump --rmgr=Transaction --rmgr=Database %s %s", first, r.Last)
+	end := position(r.Last.Start() + uint64(cmp.Or(r.End, wal.SegmentSize)))
+	fmt.Fprintf(&script, "TZ=UTC pg_waldump --rmgr=Transaction --rmgr=Database --end=%s %s %s", end, first, r.Last)
 	return script.String()
 }
+
+// position returns an offset in the log as PostgreSQL writes it.
+func position(offset uint64) string { return fmt.Sprintf("%X/%X", offset>>32, uint32(offset)) }
 
 // These match the lines of pg_waldump, and parts of their descriptions.
 var (
@@ -60,7 +65,7 @@ var (
 
 // chooseTarget finds the target for a time in the records from a segment on. All earlier segments end before the time.
 func chooseTarget(records string, first wal.Segment, to time.Time) (target, error) {
-	t := target{lsn: fmt.Sprintf("%X/%X", first.Start()>>32, uint32(first.Start()))}
+	t := target{lsn: position(first.Start())}
 	passed := false
 	for line := range strings.Lines(records) {
 		if strings.HasPrefix(line, "first record is after") { // the segment starts with the rest of a record

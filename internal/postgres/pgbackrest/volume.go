@@ -50,9 +50,14 @@ func (v Volume) RunSQL(ctx context.Context, run Runner, sql string) error {
 	if err := errors.Join(v.WriteFile(file, []byte(sql), 0o600), v.hand(file)); err != nil {
 		return err
 	}
-	_, err := run(ctx, "psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", "--dbname=postgres",
-		"--command=SET synchronous_commit = local", "--file="+path.Join(postgres.Mount, file))
+	_, err := run.psql(ctx, "--file="+path.Join(postgres.Mount, file))
 	return errors.Join(err, v.Remove(file))
+}
+
+// psql runs a command or a file, and returns its rows. It does not wait for replicas, which may be down.
+func (run Runner) psql(ctx context.Context, what string) (string, error) {
+	return run(ctx, "psql", "--no-psqlrc", "--quiet", "--tuples-only", "--no-align", "--field-separator= ",
+		"--set=ON_ERROR_STOP=1", "--dbname=postgres", "--command=SET synchronous_commit = local", what)
 }
 
 // hand gives a folder with its content to the server's user.

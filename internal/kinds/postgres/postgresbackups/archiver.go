@@ -92,11 +92,10 @@ type archiver struct {
 	listedFor string // the name of the stack's latest attempt at a backup
 	marked    time.Time
 	preserved time.Time
-	// ranges, lastBase and broken follow from the entries, for the archive in summed.
-	summed   wal.Archive
-	ranges   []api.PostgresRange
-	lastBase time.Time
-	broken   bool
+	// ranges and head follow from the entries, for the archive in summed.
+	summed wal.Archive
+	ranges []api.PostgresRange
+	head   wal.Head
 
 	base      chan error // of the base backup that runs, or nil
 	baseErr   error      // of the last one
@@ -123,7 +122,7 @@ func (a *archiver) run(ctx context.Context, changed wake.Signal) {
 		place := a.Backups(s.Deployment)
 		state := api.PostgresBackups{Server: a.name, Archive: one.Archive, Off: place == nil}
 		state.Problem = a.problem(a.round(ctx, s, one, place))
-		state.Ranges, state.LastBase = a.ranges, a.lastBase
+		state.Ranges, state.LastBase = a.ranges, a.head.Base
 		if unread := !state.Off && a.summed == (wal.Archive{}); unread && state.Problem == "" {
 			continue // without ranges, the state would say that there is no backup
 		}
@@ -206,11 +205,9 @@ func (a *archiver) round(ctx context.Context, s kind.State, one postgresservers.
 	if a.listed.IsZero() {
 		return failed
 	}
+	a.sum(one)
 	failed = cmp.Or(a.fetchAll(ctx, s, one, place), failed)
-	if archive := a.codec.archive(a.name, one.Archive); a.summed != archive {
-		a.summed, a.ranges = archive, wal.Ranges(a.entries)
-		a.lastBase, a.broken = wal.LastBase(a.entries, archive)
-	}
+	a.sum(one)
 	if s.Deployment.Backups.Folder != "" && time.Since(a.preserved) > listEvery { // a local store keeps the last range
 		a.preserved = time.Now()
 		added, err := a.codec.preserve(ctx, place, a.entries, a.Now())
@@ -222,6 +219,13 @@ func (a *archiver) round(ctx context.Context, s kind.State, one postgresservers.
 		return failed
 	}
 	return a.extend(ctx, s, one, place)
+}
+
+// sum updates what follows from the entries.
+func (a *archiver) sum(one postgresservers.Server) {
+	if archive := a.codec.archive(a.name, one.Archive); a.summed != archive {
+		a.summed, a.ranges, a.head = archive, wal.Ranges(a.entries), wal.HeadOf(a.entries, archive)
+	}
 }
 
 // placeOf returns a text that changes when the backups may be in another place. Without a bucket, they may be on the
@@ -260,9 +264,12 @@ func (a *archiver) list(ctx context.Context, place backup.Place) error {
 
 // fetchAll empties the outboxes of all copies: a former primary may still have files. It returns the error of the primary.
 func (a *archiver) fetchAll(ctx context.Context, s kind.State, one postgresservers.Server, place backup.Place) (failed error) {
+	saved := a.summed.ID == one.Archive && !a.head.Base.IsZero()
 	for _, c := range one.Copies {
 		j := job{Step: nextFile, Server: one.PostgresServer, Copy: c}
-		saved := a.summed.ID == one.Archive && !a.lastBase.IsZero()
+		if saved && place != nil && c.State == api.CopyPrimary {
+			j.Newest = new(a.head.Newest)
+		}
 		j.Tidy = saved && slices.ContainsFunc(s.Assignments, func(to api.Assignment) bool {
 			return to.Node == c.Node && postgres.KeysOf(to) == postgres.Keys(one.PostgresServer) && s.Done(to)
 		})
@@ -274,17 +281,24 @@ func (a *archiver) fetchAll(ctx context.Context, s kind.State, one postgresserve
 }
 
 func (a *archiver) fetch(ctx context.Context, s kind.State, j job, one postgresservers.Server, place backup.Place) error {
-	for fetched := 0; fetched == 0 || j.Stored != nil; fetched++ {
+	for fetched := 0; fetched == 0 || j.Stored != nil || j.Refused != nil; fetched++ {
 		err := j.run(ctx, a.Controller, s, nil, func(r result, data io.Reader) error {
-			if j.Stored = nil; r.File == nil || fetched == maxFetched {
+			if j.Stored, j.Refused = nil, nil; r.File == nil || fetched == maxFetched {
 				return nil
 			}
 			if j.Stored = r.File; place == nil {
 				return nil
 			}
+
 			e, err := a.codec.addFile(ctx, place, newHandover(one, r.File), data)
-			if err == nil {
+			switch {
+			case err == nil:
 				a.entries, a.summed = append(a.entries, e), wal.Archive{}
+				if j.Newest != nil && e.ID == one.Archive && e.Kind != wal.History {
+					j.Newest = &e
+				}
+			case r.File.IsTail(): // if the place refuses the whole segment too, that is the error
+				j.Stored, j.Refused, j.Newest, err = nil, r.File, nil, nil
 			}
 			return err
 		})
@@ -299,12 +313,12 @@ func (a *archiver) fetch(ctx context.Context, s kind.State, j job, one postgress
 func (a *archiver) extend(ctx context.Context, s kind.State, one postgresservers.Server, place backup.Place) error {
 	now := a.Now()
 	latest, _ := api.PostgresBackups{Archive: one.Archive, Ranges: a.ranges}.Latest()
-	distrusted := a.lastBase.Before(kind.Backups.In(s.Values).FullFrom(now))
-	nightly := backups.NightAt(s.Deployment.Backups, now).Advances(a.lastBase, a.lastBase.Add(baseEvery))
+	distrusted := a.head.Base.Before(kind.Backups.In(s.Values).FullFrom(now))
+	nightly := backups.NightAt(s.Deployment.Backups, now).Advances(a.head.Base, a.head.Base.Add(baseEvery))
 	primary, _ := one.Primary()
-	switch due := a.broken || distrusted || nightly || now.Sub(a.lastBase).Abs() >= baseEvery; {
+	switch due := a.head.Broken || distrusted || nightly || now.Sub(a.head.Base).Abs() >= baseEvery; {
 	case !due && a.base == nil:
-		if a.baseErr = nil; now.Sub(a.lastBase) > baseRetry { // gaps that repeat must not cause one base backup after the other
+		if a.baseErr = nil; now.Sub(a.head.Base) > baseRetry { // gaps that repeat must not cause one base backup after the other
 			a.basePause.Reset()
 		}
 	case a.base == nil && primary.DiskFull: // it would take the reserve; with room, it must not wait for a long pause
@@ -316,13 +330,13 @@ func (a *archiver) extend(ctx context.Context, s kind.State, one postgresservers
 		a.base = done
 		go func() { done <- addBase(ctx, a.Controller, s, one, codec, place) }()
 	}
-	if now.Sub(latest.Until) > markAfter && !a.lastBase.IsZero() && time.Since(a.marked) > markAfter {
+	if now.Sub(latest.Until) > markAfter && !a.head.Base.IsZero() && time.Since(a.marked) > markAfter {
 		if _, err := mark(ctx, a.Controller, s, one); err != nil {
 			return err
 		}
 		a.marked = time.Now()
 	}
-	if a.baseErr == nil && a.broken && a.base == nil { // a backup waits for the one that runs
+	if a.baseErr == nil && a.head.Broken && a.base == nil { // a backup waits for the one that runs
 		return errors.New("a part of the log is lost, so later times can only be restored after the next base backup")
 	}
 	return a.baseErr

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 
 	"devctl/api"
 	"devctl/internal/backup"
@@ -93,7 +94,11 @@ func (c Codec) entry(h handover) (wal.Entry, error) {
 		return wal.Entry{}, errors.New("the node has named no file")
 	}
 	of, segment, needed := wal.ParseFile(h.File.Name)
-	e, valid := wal.Parse(wal.Entry{Archive: c.archive(h.Server.Name, h.File.Archive), Time: h.File.Time, Kind: of, Segment: segment}.Name())
+	e := wal.Entry{Archive: c.archive(h.Server.Name, h.File.Archive), Time: h.File.Time, Kind: of, Segment: segment}
+	if h.File.IsTail() {
+		e.Kind, e.From, e.End = wal.Tail, h.File.From, h.File.End
+	}
+	e, valid := wal.Parse(e.Name())
 	if !needed || !valid || e.Server != h.Server.Name {
 		return e, fmt.Errorf("the node has named an invalid file: %.100q in %.100q", h.File.Name, h.File.Archive)
 	}
@@ -188,7 +193,7 @@ type Contents struct {
 func (c Codec) updatePasswords(ctx context.Context, from backup.LogReader, all []wal.Entry, saved *postgresservers.Server) {
 	var newest wal.Entry
 	for _, e := range all {
-		if e.KeyID == c.keyID && (e.Kind == wal.Changes || e.Kind == wal.Base) && e.Time.After(newest.Time) {
+		if e.KeyID == c.keyID && slices.Contains([]wal.Kind{wal.Changes, wal.Tail, wal.Base}, e.Kind) && e.Time.After(newest.Time) {
 			newest = e
 		}
 	}
@@ -212,7 +217,7 @@ func (c Codec) Open(ctx context.Context, from backup.LogReader, to wal.Point) (_
 	if !found {
 		return Contents{}, nil, fmt.Errorf("the backups of PostgreSQL server %s do not contain %s", to.Server, api.ExactTime(to.Time))
 	}
-	contents := Contents{Base: plan.Base.Segment, Last: plan.Last.Segment}
+	contents := Contents{Base: plan.Base.Segment, Last: plan.Last.Segment, End: plan.Last.End}
 	if to.Time.Before(plan.Last.Time) {
 		contents.To = to.Time
 	}

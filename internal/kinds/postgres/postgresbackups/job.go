@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/backup/wal"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgresservers"
@@ -20,9 +21,9 @@ type step string
 
 const (
 	checkVolume step = "check"   // fails until the copy has its volume
-	nextFile    step = "next"    // answers with the oldest file in the outboxes, if there is one
-	markLog     step = "mark"    // lets the primary archive its commits now
-	awaitMark   step = "await"   // answers as soon as the outbox has the file of a mark, or when the next round is due
+	nextFile    step = "next"    // answers with the oldest file in the outboxes, or else with a tail that is due
+	markLog     step = "mark"    // makes a tail with all commits of the primary due
+	awaitMark   step = "await"   // answers after a mark, or when the next round is due
 	takeBase    step = "base"    // answers with a new base backup
 	restoreData step = "restore" // restores data into the folder of a new archive
 	setLogins   step = "logins"  // sets the passwords that the copies and the controllers use
@@ -35,6 +36,10 @@ type job struct {
 	Copy   api.PostgresCopy   `json:"copy"`
 	// Stored is the last file of nextFile, once the backups have it.
 	Stored *pgbackrest.File `json:"stored,omitempty"`
+	// Refused is a tail that the place has not taken, as a store of 0.9.0 does during an upgrade. Its segment then ends.
+	Refused *pgbackrest.File `json:"refused,omitempty"`
+	// Newest is the end of the archive. With it, nextFile may answer with a tail.
+	Newest *wal.Entry `json:"newest,omitempty"`
 	// Tidy lets nextFile delete the data that a restore has replaced.
 	Tidy    bool        `json:"tidy,omitempty"`
 	Restore *restoreJob `json:"restore,omitempty"`

@@ -51,11 +51,12 @@ type rig struct {
 // flaky is a place that can refuse entries.
 type flaky struct {
 	backup.Place
-	down atomic.Bool
+	down    atomic.Bool
+	noTails atomic.Bool // as in a store of 0.9.0
 }
 
 func (f *flaky) AddEntry(ctx context.Context, e wal.Entry, content []byte) error {
-	if f.down.Load() {
+	if f.down.Load() || e.Kind == wal.Tail && f.noTails.Load() {
 		return errors.New("the bucket is gone")
 	}
 	return f.Place.AddEntry(ctx, e, content)

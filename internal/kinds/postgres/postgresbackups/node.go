@@ -14,7 +14,6 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/backoff"
-	"devctl/internal/base/wake"
 	"devctl/internal/kinds/backups/nodejob"
 	"devctl/internal/kinds/kind"
 	"devctl/internal/kinds/postgres/postgresservers"
@@ -29,7 +28,7 @@ type node struct {
 	log    *slog.Logger
 	busy   sync.Mutex // one base backup or restore runs at a time
 	held   sync.Map   // names of the volumes in which pgBackRest takes a base backup
-	marks  sync.Map   // a wake.Signal for each volume
+	tails  sync.Map   // a *tailState for each volume
 }
 
 func serve(ctx context.Context, c kind.Call) error {
@@ -94,10 +93,10 @@ func (n *node) do(ctx context.Context, request io.Reader, accept func(), answer 
 		if err != nil {
 			return err
 		}
-		t.marked().Send()
+		t.tailState().mark(at)
 		answer(result{Time: at}, nil)
 	case awaitMark:
-		t.awaitMark(ctx)
+		t.tailState().wake.Wait(ctx, roundEvery)
 		answer(result{}, nil)
 	case setLogins:
 		if err := t.volume.RunSQL(ctx, t.run, t.Logins); err != nil {
@@ -112,39 +111,10 @@ func (n *node) do(ctx context.Context, request io.Reader, accept func(), answer 
 	return nil
 }
 
-// marked returns the signal that the copy's log was marked.
-func (t task) marked() wake.Signal {
-	signal, _ := t.marks.LoadOrStore(t.name, wake.New())
-	return signal.(wake.Signal)
-}
-
-// pushTimeout is how long awaitMark waits for PostgreSQL to archive a segment.
-const pushTimeout = time.Second
-
-func (t task) awaitMark(ctx context.Context) {
-	select {
-	case <-ctx.Done():
-		return
-	case <-time.After(roundEvery):
-		return
-	case <-t.marked():
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, pushTimeout)
-	defer cancel()
-	for range backoff.Ticks(ctx, 20*time.Millisecond) {
-		if !t.volume.Outbox(t.Server.Archive).Empty() {
-			return
-		}
-	}
-}
-
 // next also empties the outboxes of replaced data. So the last commits before a restore can be restored too.
 func (t task) next(ctx context.Context, answer reply) error {
-	if t.Stored != nil {
-		if err := t.volume.Outbox(t.Stored.Archive).Confirm(t.Stored.Name); err != nil {
-			return err
-		}
+	if err := t.confirm(ctx); err != nil {
+		return err
 	}
 	for _, archive := range t.volume.Archives() {
 		box := t.volume.Outbox(archive)
@@ -166,8 +136,7 @@ func (t task) next(ctx context.Context, answer reply) error {
 			return err
 		}
 	}
-	answer(result{}, nil)
-	return nil
+	return t.answerTail(ctx, answer)
 }
 
 func (t task) base(ctx context.Context, answer reply) error {

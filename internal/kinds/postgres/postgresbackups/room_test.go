@@ -13,7 +13,7 @@ import (
 	"devctl/test/size"
 )
 
-// A quiet server ends a nearly empty segment each minute, and has a checkpoint every five. Each segment takes 16 MiB.
+// Up to 0.9.0, a quiet server ended a nearly empty segment each minute, and had a checkpoint every five. Each segment takes 16 MiB.
 func TestRestoreDeletesReplayedSegments(t *testing.T) {
 	size.Long(t, "it builds the image, and restores a long log")
 	t.Parallel()
