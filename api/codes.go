@@ -59,6 +59,7 @@ var (
 	CodeServiceDown      = define("service-down", AboutService, SeverityDown)
 	CodeServiceStarting  = define("service-starting", AboutService, SeverityProgress) // for the first time
 	CodeServiceStopped   = define("service-stopped", AboutService, SeverityNote)      // by a user
+	CodeServicePaused    = define("service-paused", AboutService, SeverityProgress)   // until its migrations have run again
 	CodeServiceErrors    = define("service-errors", AboutService, SeverityDegraded)   // nearly all responses are 5xx
 	CodeServiceStranded  = define("service-stranded", AboutService, SeverityDegraded) // the node of its volume is missing
 	CodeInstanceFailing  = define("instance-failing", AboutService, SeverityDegraded)

@@ -51,6 +51,8 @@ type Status struct {
 	Applied bool `json:"applied,omitempty"`
 	// Postponed are the services with changes that wait for these nodes.
 	Postponed []string `json:"postponed,omitempty"`
+	// Pauses keep services stopped until their migrations have run again.
+	Pauses []Pause `json:"pauses,omitempty"`
 	// Fault is the last one that was caused on purpose.
 	Fault *Fault `json:"fault,omitempty"`
 	// Maintenance is the last one of the servers.

@@ -52,6 +52,8 @@ type StackFacts struct {
 
 	// Closed is the data that is about to be deleted. No port leads to it, and a closed stack runs no services.
 	Closed []DropSubject `json:"-"`
+	// Paused are the services that a Pause keeps stopped.
+	Paused []string `json:"-"`
 	// Runs are due now.
 	Runs []Run `json:"-"`
 	// Suspects are nodes that are probably lost, although their records are still there. Only the leader knows them.

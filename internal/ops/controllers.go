@@ -23,6 +23,7 @@ type Controllers interface {
 	TakeTurn(ctx context.Context, req api.TurnRequest) (api.TurnResponse, error)
 	EndTurn(ctx context.Context, node string) error
 	Run(ctx context.Context, req api.RunRequest) (api.Run, error)
+	Pause(ctx context.Context, req api.PauseRequest) (api.Pause, error)
 	Volume(ctx context.Context, req api.VolumeRequest) error
 	StartMove(ctx context.Context, req api.MoveRequest) (api.Drop, error)
 	MoveVolumes(ctx context.Context, req api.MoveRequest) error

@@ -83,7 +83,7 @@ func withScaled(d api.Target, current []api.Assignment) []api.Service {
 func withStops(d api.Target) []api.Service {
 	services := slices.Clone(d.Services)
 	for i, s := range d.Services {
-		if !s.Control.Stopped && !d.IsClosed(api.WholeStack) {
+		if !s.Control.Stopped && !d.IsClosed(api.WholeStack) && !slices.Contains(d.Paused, s.Name) {
 			continue
 		}
 		services[i].Control.Stopped = true

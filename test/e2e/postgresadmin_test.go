@@ -61,7 +61,8 @@ func TestPostgresAdministration(t *testing.T) {
 	s.withoutRedis(t)
 	s.withOneMain(t)
 	s.editSpec(t, "config:\n", "config:\n  devctl:postgres: {extensions: [pg_cron]}\n")
-	s.serve(t, guardedShop+fmt.Sprintf(shopService, program.Shell(t), shopLine))
+	services := guardedShop + fmt.Sprintf(shopService, program.Shell(t), shopLine)
+	s.serve(t, services)
 	s.must(t, "up", "--yes")
 	s.step(t, "a running Patroni gets a new certificate", s.renewCertificate)
 	serviceURL := func(t *testing.T) string {
@@ -92,6 +93,8 @@ func TestPostgresAdministration(t *testing.T) {
 		t.Log(s.must(t, "postgres", "import", "shop", s.url, "--yes").stderr)
 		s.sql(t, "SELECT name FROM people ORDER BY name; SELECT count(*) FROM noise", "apple\nZebra\n100000")
 	})
+	t.Run("migrations run again after an import", func(t *testing.T) { s.importOlderDump(t, services) })
+	t.Run("slow queries are logged without their parameters", s.logSlowQueries)
 	t.Run("a migration creates extensions", func(t *testing.T) {
 		s.sql(t, "CREATE EXTENSION vector; SELECT '[0,3]'::vector <-> '[4,0]'", "5")
 		s.sql(t, "CREATE EXTENSION pg_stat_statements; SELECT count(*) > 0 FROM pg_stat_statements", "t")

@@ -217,6 +217,11 @@ func (c *fakeCluster) Run(_ context.Context, req api.RunRequest) (api.Run, error
 	return api.Run{Number: 7, Service: req.Service}, c.Refuse
 }
 
+// Pause answers as for services without migrations.
+func (c *fakeCluster) Pause(context.Context, api.PauseRequest) (api.Pause, error) {
+	return api.Pause{}, c.Refuse
+}
+
 func (c *fakeCluster) Mark(_ context.Context, req api.MarkRequest) error {
 	c.Marked = append(c.Marked, req)
 	return c.Refuse

@@ -19,6 +19,7 @@ import (
 	"devctl/internal/cli/view"
 	"devctl/internal/kinds"
 	"devctl/internal/ops"
+	"devctl/internal/ops/postgresops"
 	"devctl/internal/postgres"
 	"devctl/internal/postgres/dump"
 )
@@ -33,6 +34,9 @@ leaves out, such as event triggers and the extensions of hosting providers.
 
 The data goes into a new database, which replaces the old one at the end. Clients then reconnect. A failed import
 changes nothing. If the database has tables, the command asks first.
+
+If the database has migrations, its services stop just before that switch. The migrations then run again, and the
+services start when they have succeeded. This continues if the command is interrupted.
 
 A file of "postgres export --table" only changes its own tables, in one transaction. Missing ones are created. Existing
 ones keep their definitions, and get the file's rows in place of theirs. Their clients wait meanwhile.`,
@@ -102,6 +106,7 @@ func runImport(cmd *cobra.Command, sess *session.Session, name string, from dump
 type importTarget struct {
 	cmd   *cobra.Command
 	sess  *session.Session
+	on    session.Cluster
 	name  string // as the user has written it
 	db    dump.Database
 	users []string // the services that use it
@@ -125,7 +130,7 @@ func withTarget(cmd *cobra.Command, sess *session.Session, name string, size int
 		return err
 	}
 
-	if err := use(importTarget{cmd: cmd, sess: sess, name: name, db: db, users: users, size: size}); err != nil {
+	if err := use(importTarget{cmd: cmd, sess: sess, on: c, name: name, db: db, users: users, size: size}); err != nil {
 		return err
 	}
 	sess.Stack(c).BackUpImport(ctx)
@@ -168,11 +173,15 @@ func (to importTarget) replace(from dump.Source) error {
 		}
 	}
 
+	migrations := postgresops.Migrations{Database: to.name, Users: to.users}
 	var leftOut []string
 	err = to.load(func(db dump.Database) (err error) {
+		migrations.Stack = to.sess.Stack(to.on) // with the display of the import
+		db.BeforeSwap = migrations.Pause
 		leftOut, err = db.Import(ctx, from)
 		return err
 	})
+	unreleased := migrations.Release(ctx)
 	if err != nil {
 		return explain(err, to.name)
 	}
@@ -181,7 +190,13 @@ func (to importTarget) replace(from dump.Source) error {
 	if len(leftOut) > 0 {
 		to.sess.Say("The import also left out:\n  %s", strings.Join(leftOut, "\n  "))
 	}
-	return nil
+	if unreleased != nil {
+		return unreleased
+	}
+
+	defer to.sess.Display().Close()
+	migrations.Stack = to.sess.Stack(to.on)
+	return migrations.Await(ctx)
 }
 
 // loadTables imports a file of `postgres export --table`.

@@ -10,9 +10,11 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/controller/runs"
 	"devctl/internal/controller/server"
 	"devctl/internal/controller/state"
 	"devctl/internal/controller/store"
+	"devctl/internal/etcd/discovery"
 	"devctl/internal/kinds/kind"
 )
 
@@ -27,6 +29,13 @@ func (h API) postControl(w http.ResponseWriter, r *http.Request, req api.Control
 	foreign, ofOthers := lists.Find(req.Services, func(name string) bool { return s.Owners().Of(name).App != s.App() })
 	if ofOthers && s.App() != "" { // the owner's console may control all
 		return kind.Refuse(http.StatusConflict, "", "service %s does not belong to app %s", foreign, s.App())
+	}
+
+	if req.Action == api.Start && len(s.Runs.Pauses) > 0 {
+		err := store.Change(r.Context(), h, discovery.RunsKey, func(all *state.Runs) { runs.Unpause(all, req.Services) })
+		if err != nil {
+			return h.Unavailable(r.Context(), err)
+		}
 	}
 
 	if slices.ContainsFunc(req.Services, s.InEnvironment) {

@@ -2,4 +2,4 @@ package runs
 
 const MaxDue, MaxPlanned = maxDue, maxPlanned
 
-var Add = add
+var Add, SetPause = add, setPause

@@ -17,7 +17,7 @@ import (
 	"devctl/internal/kinds/kind"
 )
 
-// API lets users start runs, and mark services for their watchers.
+// API lets users start runs, pause services for their migrations, and mark services for their watchers.
 type API struct{ server.Backend }
 
 // Routes returns its part of the controllers' API.
@@ -25,6 +25,7 @@ func (h API) Routes() []kind.Route {
 	return []kind.Route{
 		{Method: http.MethodPost, Path: api.PathRun, Role: api.Operator, Changes: kind.NoData, Handle: server.WithState(h, h.postRun)},
 		{Method: http.MethodPut, Path: api.PathMark, Role: api.Operator, Changes: kind.NoData, Handle: server.WithState(h, h.putMark)},
+		{Method: http.MethodPut, Path: api.PathPause, Role: api.Operator, Changes: kind.NoData, Handle: server.WithState(h, h.putPause)},
 	}
 }
 

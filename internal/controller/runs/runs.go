@@ -60,6 +60,7 @@ func Next(runs state.Runs, cluster state.State, now time.Time) (state.Runs, []ap
 	emitted := removeEnded(&runs, cluster, now)
 	now = now.UTC().Truncate(time.Second)
 	addNew(&runs, cluster, now)
+	advancePauses(&runs, cluster, now)
 	addScheduled(&runs, cluster, now)
 	emitted = append(emitted, addWatchers(&runs, cluster, now)...)
 	addCalled(&runs, cluster, now)

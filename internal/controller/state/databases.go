@@ -123,14 +123,16 @@ func (s State) Prepares(a api.Assignment) bool {
 // Restores reports whether an operation keeps clients away from data that they get back.
 func (s State) Restores() bool {
 	backups := kind.Backups.In(s.Values)
-	return backups.Restore.Running() || slices.ContainsFunc(backups.Drops, func(d api.Drop) bool { return d.Restore && d.Closes() })
+	migrates := slices.ContainsFunc(s.Runs.Pauses, func(p api.Pause) bool { return !p.Failed })
+	return migrates || backups.Restore.Running() || slices.ContainsFunc(backups.Drops, func(d api.Drop) bool { return d.Restore && d.Closes() })
 }
 
-// Suspended returns the services that an operation on one of their volumes keeps stopped.
-func (s State) Suspended() (names []string) {
+// Suspended returns the services that a pause, or an operation on one of their volumes, keeps stopped.
+func (s State) Suspended() []string {
+	names := s.Paused()
 	facts := kind.Complete(api.StackFacts{}, s.Values)
 	if s.Deployment == nil || len(facts.Closed) == 0 {
-		return nil
+		return names
 	}
 
 	for _, one := range api.VolumeUsers(s.WithEnvironments().Deployment.Services) {

@@ -32,8 +32,9 @@ func (s State) Facts() api.StackFacts {
 	}
 
 	if !f.IsClosed(api.WholeStack) { // tasks write too
-		f.Runs = s.Runs.Due
+		f.Runs = s.unpausedRuns()
 	}
+	f.Paused = s.Paused()
 	f.Replacing = s.replacing()
 	f.ShardData = s.Deployment.LargestShard(s.Nodes)
 	f.ShardUses = api.ShardUses(s.Nodes)

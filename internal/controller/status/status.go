@@ -46,6 +46,7 @@ func Of(cluster state.State, stack string, now time.Time) api.Status {
 
 	status.Endpoint, status.Serving = endpoint(*cluster.Deployment, cluster.Holders())
 	status.Services = services(cluster)
+	status.Pauses = cluster.Runs.Pauses
 	status.Backups.Moved = cluster.Deployment.Backups.Left(status.Backups.Last)
 	judged.AddTo(&status)
 	if worked := cluster.OwnWorked(); worked != nil && worked.Undone != nil && worked.Undone.Obstacle == "" {
@@ -59,7 +60,7 @@ func Of(cluster state.State, stack string, now time.Time) api.Status {
 	// A machine that is back sends heartbeats before all of its units are active.
 	ofUnits := slices.Concat(unitConditions(cluster, now), withoutFirstProxy(cluster, judged.Conditions))
 	notRunning := ofUnits.Blocking()
-	found = slices.Concat(found, unserved(cluster, status.Services), stopped(cluster, status.Services), ofUnits)
+	found = slices.Concat(found, unserved(cluster, status.Services), stopped(cluster, status.Services), paused(cluster), ofUnits)
 
 	ops := cluster.Operations()
 	addProgress(status.Services, cluster, ops)
@@ -259,7 +260,7 @@ func closedPorts(service api.Service, closed []string) (own []string) {
 // stopped names the services that a user has stopped, because their clients get no answer either.
 func stopped(cluster state.State, services []api.ServiceStatus) (out api.Conditions) {
 	for _, s := range services {
-		if s.Stopped && !cluster.Closed() { // a closed stack refuses to start it
+		if own := cluster.Service(s.Name); own != nil && own.Control.Stopped && !cluster.Closed() { // a closed stack refuses to start it
 			c := api.CodeServiceStopped.Of(s.Name, "service %s is stopped", s.Name)
 			out = append(out, c.WithNext("`devctl service start %s` starts it", s.Name))
 		}

@@ -45,6 +45,26 @@ func taskProblems(s state.State, services []api.ServiceStatus, now time.Time) (o
 	return out
 }
 
+// paused names the services that wait for their migrations.
+func paused(s state.State) (out api.Conditions) {
+	for _, pause := range s.Runs.Pauses {
+		task := pause.Migrations[0]
+		for _, name := range pause.Services {
+			switch service := s.Service(name); {
+			case service == nil, service.Control.Stopped, service.Trigger.Once():
+			case pause.Failed:
+				const next = "see why: devctl logs %s; run it again: devctl run %[1]s; or start without it: devctl service start %s"
+				c := api.CodeServiceDown.Of(name, "service %s is stopped, because %s has failed after %s", name, task, pause.Cause)
+				out = append(out, c.WithNext(next, task, name))
+			default:
+				c := api.CodeServicePaused.Of(name, "service %s is stopped until %s has run after %s", name, task, pause.Cause)
+				out = append(out, c.WithNext("follow it: devctl logs %s -f; or start without it: devctl service start %s", task, name))
+			}
+		}
+	}
+	return out
+}
+
 // failedTask quotes the last line of the error, which says how the run has ended.
 func failedTask(task api.ServiceStatus) api.Condition {
 	log := strings.TrimSpace(task.Last.Error)

@@ -19,6 +19,8 @@ type Database struct {
 	Progress func(bytes int64)
 	// Step gets what an import waits for after the transfer.
 	Step func(what string)
+	// BeforeSwap runs when the new data of an import is complete, and not yet in use. It may be nil.
+	BeforeSwap func(context.Context) error
 }
 
 // Exec runs a program where PostgreSQL's clients reach the primary, and returns its exit code. in may be nil.

@@ -55,6 +55,9 @@ func (db Database) Import(ctx context.Context, from Source) (leftOut []string, e
 	if err == nil {
 		err = l.fill(ctx, from)
 	}
+	if err == nil && db.BeforeSwap != nil {
+		err = db.BeforeSwap(ctx)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("nothing was changed: %w", err)
 	}
