@@ -80,7 +80,7 @@ var OfNode = Node{
 // record is what the checks of one container have found.
 type record struct {
 	Container string    `json:"container"`
-	Started   time.Time `json:"started"`  // zero if it is unknown
+	Started   time.Time `json:"started"`  // zero after the first pass, which ends the start period
 	Checked   time.Time `json:"checked"`  // when the last check has ended
 	Failures  int       `json:"failures"` // in a row, of those that count
 	Problem   string    `json:"problem"`  // of the last check, if it has failed

@@ -45,6 +45,7 @@ func (i *instance) note(ctx context.Context, found result, counts bool) error {
 	case found.outcome == passed:
 		r.Failures = 0
 		r.Problem = ""
+		r.Started = time.Time{}
 	case found.outcome == paused, starts:
 	default:
 		if found.problem != r.Problem {

@@ -174,20 +174,20 @@ func TestHangingCheckIsKilledWithItsChildren(t *testing.T) {
 	})
 }
 
+func TestFirstPassEndsStartPeriod(t *testing.T) {
+	t.Parallel()
+	s := service(1)
+	s.Health.StartPeriod = time.Hour
+	l := newLab(t, s, idle)
+	l.write("check", "true")
+	l.must(l.run((*instance).await))
+	if !l.check("false") {
+		t.Error("it still runs")
+	}
+}
+
 func TestFailuresThatDoNotKill(t *testing.T) {
 	t.Parallel()
-	t.Run("in the start period", func(t *testing.T) {
-		t.Parallel()
-		s := service(1)
-		s.Health.StartPeriod = time.Hour
-		l := newLab(t, s, idle)
-		l.write("check", "true")
-		l.must(l.run((*instance).await))
-		if l.check("false") {
-			t.Error("it was killed")
-		}
-	})
-
 	t.Run("while a database loads its first dump", func(t *testing.T) {
 		t.Parallel()
 		l := newLab(t, service(1), idle)

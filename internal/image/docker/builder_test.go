@@ -92,6 +92,21 @@ RUN --mount=type=cache,target=/cache test "$(stat -c %n:%a /app/*)" = /app/run:7
 	}
 }
 
+func TestCheckIgnoresShellOfImage(t *testing.T) {
+	size.Long(t, "it builds an image")
+	e := connect(t)
+	b, ref := prepareBuild(t, e)
+	b.Inline = "ARG BASE\nFROM $BASE\n" + `SHELL ["/bin/bash", "-o", "pipefail", "-c"]` + "\nHEALTHCHECK CMD yes | grep -q y\n"
+	if err := e.buildImage(t.Context(), ref, b); err != nil {
+		t.Fatal(err)
+	}
+
+	check, err := e.ImageCheck(t.Context(), ref)
+	if err != nil || check == nil || fmt.Sprintf("%q", check.Command) != `["/bin/sh" "-c" "yes | grep -q y"]` {
+		t.Errorf("got %+v, %v", check, err)
+	}
+}
+
 func TestFailedBuild(t *testing.T) {
 	size.Long(t, "it builds several images")
 	e := connect(t)

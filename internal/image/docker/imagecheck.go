@@ -23,11 +23,7 @@ func (e *Engine) ImageCheck(ctx context.Context, ref string) (*api.HealthCheck, 
 		StartInterval: h.StartInterval,
 	}
 	if h.Test[0] == "CMD-SHELL" {
-		shell := found.Config.Shell
-		if len(shell) == 0 {
-			shell = []string{"/bin/sh", "-c"}
-		}
-		check.Command = slices.Concat(shell, check.Command)
+		check.Command = slices.Concat([]string{"/bin/sh", "-c"}, check.Command) // Docker ignores the image's SHELL here
 	}
 	return check, err
 }

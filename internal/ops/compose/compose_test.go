@@ -175,7 +175,7 @@ configs:
 				Services: []string{"web"},
 				Context:  filepath.Join(dir, "web"), Dockerfile: filepath.Join(dir, "web", "Dockerfile"), Args: map[string]string{"VERSION": "2", "SIZE": "small"},
 				Private: images.Private{Paths: []string{realPath(dir + "/web/password"), realPath(dir + "/web/vars")}, Litter: litter},
-			}},
+			}, Check: images.CheckUse{Interval: 5 * time.Second, StartInterval: 2 * time.Second, Retries: 2}},
 		},
 	}
 	if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(images.Private{}, "Git")); diff != "" {

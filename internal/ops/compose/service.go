@@ -88,6 +88,8 @@ func (l *reader) service(s types.ServiceConfig) Service {
 		out.StartFirst = out.MayStartFirst()
 		out.Order = api.OrderOfStack
 	}
+	l.noteStops(path, out.Service, bareService(s))
+	l.noteRing(path, bareService(s))
 	return out
 }
 
@@ -117,16 +119,7 @@ func (l *reader) dependencies(path string, out *Service, s types.ServiceConfig) 
 // policies finds out how a service wants to be run. It reports where devctl does it in another way.
 func (l *reader) policies(path string, out *Service, s types.ServiceConfig) {
 	out.Patience = int(planner.DefaultPatience.Seconds())
-	if h := s.HealthCheck; h != nil && !checks(h) {
-		out.Source.Check = images.CheckUse{
-			Off:           h.Disable || len(h.Test) > 0,
-			Interval:      duration(h.Interval, 0),
-			Timeout:       duration(h.Timeout, 0),
-			StartPeriod:   duration(h.StartPeriod, 0),
-			StartInterval: duration(h.StartInterval, 0),
-			Retries:       int(*cmp.Or(h.Retries, new(uint64))),
-		}
-	}
+	out.Source.Check = checkUse(s.HealthCheck)
 	if policy, key := restartOf(s); mayEnd(policy) {
 		l.note(path+"."+key, "the service always restarts, because it counts as a server")
 	}
@@ -153,7 +146,22 @@ func checks(h *types.HealthCheckConfig) bool {
 	return h != nil && !h.Disable && len(h.Test) > 0 && h.Test[0] != "NONE"
 }
 
-// health translates a health check. Without one, that of the image counts.
+// checkUse returns what a file changes about the health check of an image.
+func checkUse(h *types.HealthCheckConfig) images.CheckUse {
+	if h == nil {
+		return images.CheckUse{}
+	}
+	return images.CheckUse{
+		Off:           !checks(h) && (h.Disable || len(h.Test) > 0),
+		Interval:      duration(h.Interval, 0),
+		Timeout:       duration(h.Timeout, 0),
+		StartPeriod:   duration(h.StartPeriod, 0),
+		StartInterval: duration(h.StartInterval, 0),
+		Retries:       int(*cmp.Or(h.Retries, new(uint64))),
+	}
+}
+
+// health translates a health check with a command. The times that it leaves out are Docker's defaults until its image is read.
 func (l *reader) health(path string, h *types.HealthCheckConfig) *api.HealthCheck {
 	if !checks(h) {
 		return nil
@@ -162,25 +170,16 @@ func (l *reader) health(path string, h *types.HealthCheckConfig) *api.HealthChec
 		l.report(path+".test", "is missing: write the command that checks the service, for example [\"CMD\", \"wget\", \"-qO-\", \"http://127.0.0.1:8080\"]")
 		return nil
 	}
-	out := &api.HealthCheck{
-		Command:       h.Test[1:],
-		Interval:      duration(h.Interval, images.CheckInterval),
-		Timeout:       duration(h.Timeout, images.CheckInterval),
-		Retries:       images.CheckRetries,
-		StartPeriod:   duration(h.StartPeriod, 0),
-		StartInterval: duration(h.StartInterval, 0),
-	}
+	use := checkUse(h)
+	out := use.Apply(&api.HealthCheck{Command: h.Test[1:]})
 	if h.Test[0] == "CMD-SHELL" {
 		if len(h.Test) > 2 {
 			l.report(path+".test", "has several words after CMD-SHELL: write the command as one text, or use CMD")
 		}
 		out.Command = []string{"/bin/sh", "-c", h.Test[1]}
 	}
-	if h.Retries != nil {
-		out.Retries = int(*h.Retries)
-	}
-	if out.Retries < 1 || out.Interval < time.Second || out.Timeout < time.Second {
-		l.report(path, "needs at least one retry, and an interval and a timeout of 1s or more")
+	if cmp.Or(use.Interval, time.Second) < time.Second || cmp.Or(use.Timeout, time.Second) < time.Second {
+		l.report(path, "needs an interval and a timeout of 1s or more")
 	}
 	return out
 }

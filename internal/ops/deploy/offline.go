@@ -116,7 +116,7 @@ func (own Services) renderToCompare(ctx context.Context, spec *stacks.Spec, vaul
 	vault.StackUnknown = true
 	services, sources, err := own.render(ctx, spec, own.chooser(spec, nil, nil), vault)
 	for i, source := range sources {
-		if services[i].Check != nil { // it replaces that of the image
+		if services[i].Check != nil || services[i].Health != nil { // it replaces that of the image
 			continue
 		}
 		if use := source.Check; use.Off {

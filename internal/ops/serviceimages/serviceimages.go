@@ -161,37 +161,57 @@ func sameProcess(a, b api.Service) bool {
 		maps.Equal(a.Environment, b.Environment) && slices.Equal(a.Volumes, b.Volumes)
 }
 
-// inheritChecks gives services without a check that of their image. An unknown image is assumed to have the check of the running one.
-// An image that runs without a check is not read again.
+// inheritChecks completes the checks of services with those of their images, as Docker does. An unknown image is assumed to have the
+// check of the running one.
 func inheritChecks(services []api.Service, sources []images.Service, running *api.Deployment, read checkReader) error {
 	for i := range services {
-		s, use := &services[i], sources[i].Check
-		if s.Trigger != nil || s.Health != nil || s.Check != nil {
+		s := &services[i]
+		if s.Trigger != nil || s.Check != nil {
 			continue
 		}
-		old := cmp.Or(running.Service(s.Name), &api.Service{})
-		before, same := cmp.Or(old.Origin, &api.Origin{}), old.Image == s.Image
-		own := before.Check
-		unchecked := old.Health == nil && old.Check == nil && !before.CheckOff && use == images.CheckUse{}
-		switch {
-		case use.Off:
-			own = nil
-		case same && (own != nil || unchecked), s.Origin == nil:
-		default:
-			check, known, err := read(sources[i])
-			if err != nil && !same { // otherwise, it is enough that the stack has the image
-				return err
-			}
-			if known {
-				own = check
-			}
+
+		use := sources[i].Check
+		ofImage, err := imageCheck(*s, sources[i], cmp.Or(running.Service(s.Name), &api.Service{}), read)
+		if err != nil {
+			return err
 		}
-		if s.Health = use.Apply(own); s.Origin != nil {
+		base := ofImage
+		if s.Health != nil { // the file has its own test
+			base = new(*cmp.Or(ofImage, s.Health))
+			base.Command = s.Health.Command
+		}
+		s.Health = use.Apply(base)
+
+		if s.Origin != nil {
 			s.Origin = new(*s.Origin) // the running deployment may share it
-			s.Origin.Check, s.Origin.CheckOff = own, use.Off
+			s.Origin.Check = ofImage
+			s.Origin.CheckOff = use.Off
 		}
 	}
 	return nil
+}
+
+// imageCheck returns the HEALTHCHECK of a service's image, or nil. It does not read a running image again for the same use.
+func imageCheck(s api.Service, source images.Service, old *api.Service, read checkReader) (*api.HealthCheck, error) {
+	before := cmp.Or(old.Origin, &api.Origin{})
+	same := old.Image == s.Image
+	unchecked := old.Health == nil && old.Check == nil && !before.CheckOff && source.Check == images.CheckUse{}
+	ownTests := old.Health != nil && s.Health != nil
+	switch {
+	case source.Check.Off:
+		return nil, nil
+	case same && (before.Check != nil || unchecked || ownTests), s.Origin == nil:
+		return before.Check, nil
+	}
+
+	check, known, err := read(source)
+	switch {
+	case err != nil && !same: // otherwise, it is enough that the stack has the image
+		return nil, err
+	case known:
+		return check, nil
+	}
+	return before.Check, nil
 }
 
 // CheckWatchers refuses a watcher that has no program. Its arguments replace the CMD of its image.

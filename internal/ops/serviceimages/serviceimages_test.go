@@ -3,6 +3,7 @@ package serviceimages
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"devctl/api"
 	"devctl/images"
@@ -28,6 +29,33 @@ func TestInheritChecks(t *testing.T) {
 	} {
 		services := []api.Service{{Name: "web", Image: step.image, Origin: &api.Origin{}}}
 		err := inheritChecks(services, []images.Service{{Check: step.use}}, running, step.read)
+		if got := fmt.Sprint(services[0].Health); got != step.want || err != nil {
+			t.Fatalf("%s: %s, %v, want %s", step.name, got, err, step.want)
+		}
+		running.Services = services
+	}
+}
+
+func TestOwnTestKeepsTimesOfImage(t *testing.T) {
+	t.Parallel()
+	read := func(images.Service) (*api.HealthCheck, bool, error) {
+		return &api.HealthCheck{Command: []string{"check"}, Interval: 2 * time.Second, Retries: 20, StartPeriod: 10 * time.Minute}, true, nil
+	}
+	use := images.CheckUse{Interval: 5 * time.Second}
+	own := use.Apply(&api.HealthCheck{Command: []string{"own"}})
+	running := &api.Deployment{Services: []api.Service{{Name: "web", Image: "one", Health: own}}}
+
+	for _, step := range []struct {
+		name, image string
+		read        checkReader
+		want        string
+	}{
+		{"a running image is not restarted for it", "one", read, "&{[own] 5s 30s 3 0s 0s}"},
+		{"a new image", "two", read, "&{[own] 5s 30s 20 10m0s 0s}"},
+		{"a machine without the image", "two", Inheritance{}.storedChecks(t.Context()), "&{[own] 5s 30s 20 10m0s 0s}"},
+	} {
+		services := []api.Service{{Name: "web", Image: step.image, Origin: &api.Origin{}, Health: own}}
+		err := inheritChecks(services, []images.Service{{Check: use}}, running, step.read)
 		if got := fmt.Sprint(services[0].Health); got != step.want || err != nil {
 			t.Fatalf("%s: %s, %v, want %s", step.name, got, err, step.want)
 		}

@@ -178,13 +178,23 @@ func (h Host) setting(ctx context.Context, name string) (string, error) {
 
 // Address returns the IPv4 address that the target stands for.
 func (h Host) Address(ctx context.Context) (string, error) {
-	name, err := h.setting(ctx, "hostname")
-	if err != nil {
-		return "", err
+	name := h.Target
+	if !isIPv6(name) {
+		var err error
+		if name, err = h.setting(ctx, "hostname"); err != nil {
+			return "", err
+		}
 	}
+	if isIPv6(name) {
+		return "", fmt.Errorf("%s is reached with IPv6, but a server needs an IPv4 address: give it one, and name that", h.Target)
+	}
+
 	found, err := net.DefaultResolver.LookupIP(ctx, "ip4", name)
 	if err != nil {
-		return "", fmt.Errorf("find the IPv4 address of %s: %w", h.Target, err)
+		return "", fmt.Errorf("find the IPv4 address of %s, which a server needs: %w", h.Target, err)
 	}
 	return found[0].String(), nil
 }
+
+// isIPv6 reports whether a target or a host has an IPv6 address. Others have at most the colon before a port.
+func isIPv6(target string) bool { return strings.Count(target, ":") > 1 }

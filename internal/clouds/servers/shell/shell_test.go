@@ -79,6 +79,11 @@ func TestHost(t *testing.T) {
 	if address, err := (Host{Target: "admin@dead"}).Address(t.Context()); address != "203.0.113.7" {
 		t.Errorf("the alias has the address %q, %v", address, err)
 	}
+	for _, target := range []string{"root@2001:db8::11", "root@[2001:db8::11]:22"} {
+		if _, err := (Host{Target: target}).Address(t.Context()); !strings.Contains(fmt.Sprint(err), "needs an IPv4 address") {
+			t.Errorf("%s: got %v", target, err)
+		}
+	}
 }
 
 func TestLoginShellsDoNotMatter(t *testing.T) {
