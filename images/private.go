@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moby/patternmatcher"
+
 	"devctl/api"
 	"devctl/internal/base/gitrepo"
 )
@@ -24,6 +26,7 @@ type Private struct {
 type Git interface {
 	InRepository(folder string) bool
 	Tracks(file string) (bool, error)
+	Untracked(folder string) ([]string, error)
 	AsCommitted(file string, info fs.FileInfo) fs.FileInfo
 	IsEmptySubmodule(folder string) (bool, error)
 	IsPointer(file string, start []byte) (bool, error)
@@ -95,33 +98,47 @@ func IsAccessFile(path string, entry fs.DirEntry) bool {
 	return access.Stack != "" && access.Key != ""
 }
 
-// Withheld returns the files of Private.In that .dockerignore does not name.
+// Withheld returns the files of Private.In that the Dockerfile would copy: Reads has them, without naming them, and
+// .dockerignore does not.
 func (b Build) Withheld() []string {
 	ignored, err := b.ignored()
 	if err != nil {
 		return nil // Hash reports it
 	}
-	return slices.DeleteFunc(b.Private.In(b.Context), func(name string) bool {
-		skip, _ := ignored.MatchesOrParentMatches(name) // the same
-		return skip
+	root, _ := filepath.EvalSymlinks(b.Context) // the same
+	return slices.DeleteFunc(b.Private.In(root), func(name string) bool {
+		skip, _ := ignored.MatchesOrParentMatches(name)
+		read, _ := patternmatcher.MatchesOrParentMatches(name, b.Reads)
+		return skip || !read && !slices.Contains(b.Reads, ".") || b.asksFor(root, filepath.Join(root, name))
 	})
 }
 
-// In returns the sorted names of private files and folders in a folder, without access files and litter. It does not
-// search: of those with one of Names, it only has the ones at the top.
+// In returns the sorted names of private files and folders in a folder, without access files and litter. It only finds
+// those with one of Names below the top if Git lists them, which spares it a walk through node_modules.
 func (p Private) In(folder string) (names []string) {
-	root, _ := filepath.EvalSymlinks(folder)
-	entries, _ := os.ReadDir(root) // the folder's reader reports errors
-	for _, entry := range entries {
-		path := filepath.Join(root, entry.Name())
-		if private, _ := p.Has(path, entry); private && p.isNotable(path, entry) {
-			names = append(names, entry.Name())
-		}
+	root, err := filepath.EvalSymlinks(folder)
+	if err != nil { // the folder's reader reports errors
+		return nil
 	}
 
-	for _, path := range p.Paths {
+	paths := slices.Clone(p.Paths)
+	entries, _ := os.ReadDir(root)
+	for _, entry := range entries {
+		paths = append(paths, filepath.Join(root, entry.Name()))
+	}
+	if len(p.Names) > 0 {
+		untracked, _ := orNone(p.Git).Untracked(root)
+		paths = append(paths, slices.DeleteFunc(untracked, func(path string) bool { return !p.HasName(filepath.Base(path)) })...)
+	}
+
+	for _, path := range paths {
 		name, inside := strings.CutPrefix(path, root+"/")
-		if _, err := os.Lstat(path); inside && err == nil {
+		info, err := os.Lstat(path)
+		if !inside || err != nil {
+			continue
+		}
+		entry := fs.FileInfoToDirEntry(info)
+		if private, _ := p.Has(path, entry); private && p.isNotable(path, entry) {
 			names = append(names, name)
 		}
 	}

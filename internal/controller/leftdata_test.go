@@ -10,7 +10,7 @@ import (
 	"devctl/internal/api/secretref"
 	"devctl/internal/api/servicekey"
 	"devctl/internal/base/lists"
-	"devctl/internal/ops/variables"
+	"devctl/internal/ops/variablekeys"
 	"devctl/test/poll"
 )
 
@@ -93,7 +93,7 @@ func TestRotationKeepsTheSecretsOfALeftVolume(t *testing.T) {
 		d.Services = []api.Service{webWith(number)}
 		deployRelease(t, admin, number, api.DeployRequest{Deployment: d})
 	}
-	err := variables.RotateStackKey(t.Context(), admin, key, func(next string) error {
+	err := variablekeys.RotateStackKey(t.Context(), admin, key, func(next string) error {
 		key = next
 		return nil
 	})

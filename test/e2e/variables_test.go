@@ -71,6 +71,16 @@ func TestInitForATeam(t *testing.T) {
 	refused(s.run(t, "rollback", "--yes"), "only has other secrets")
 	refused(user("DEVCTL_PASSPHRASE=wrong").run(t, "deploy"), "DEVCTL_PASSPHRASE has another one")
 
+	s.must(t, "config", "set", "MODE=changed", "KEY=third")
+	s.must(t, "deploy")
+	waitForPage(t, url, "web-1 changed third\n")
+	if err := os.Remove(filepath.Join(s.dir, ".env."+s.name)); err != nil { // as in a clone, if Git ignores it
+		t.Fatal(err)
+	}
+	refused(operator.run(t, "deploy"), "this checkout lacks that file")
+	s.must(t, "config", "set", "MODE=shared", "KEY=second")
+	s.must(t, "deploy")
+
 	rebuilt := user("DEVCTL_PASSPHRASE=of the team", "DEVCTL_BIN_DIR="+otherBuild(t, filepath.Dir(s.binary)))
 	refused(rebuilt.run(t, "up", "--yes"), "up --new-build")
 	rebuilt.must(t, "deploy")

@@ -46,7 +46,7 @@ var products = []rule{
 		pattern: regexp.MustCompile(`(?i:valkey)`),
 		homes: []string{
 			"kinds/redis/...", "redis/...", "backup/rdb", "api/redisengine.go", "cli/rediscmd", "cli/planview/redis.go",
-			"ops/backupcheck/redis.go", "ops/compose/redis.go", "kinds/services/containers/engines.go",
+			"ops/backupcheck/redis.go", "ops/variables/guess.go", "kinds/services/containers/engines.go",
 		},
 	},
 	{

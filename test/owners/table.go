@@ -47,7 +47,7 @@ var owners = []owner{
 			"internal/controller/assign internal/controller/rollout internal/controller/history internal/controller/runs " +
 			"examples/guestbook/..."},
 	{area: "services", tests: "Compose Init InitForATeam Tutorial", repeats: "Examples Team",
-		paths: "internal/ops/compose internal/ops/servicediff internal/ops/picored internal/ops/variables " +
+		paths: "internal/ops/compose internal/ops/servicediff internal/ops/picored internal/ops/variables internal/ops/variablekeys " +
 			"internal/ops/gitignore examples/shop/... examples/team/..."},
 	{area: "services", tests: "Services Environments Promotion", steps: "deploy apps", packages: "internal/controller",
 		paths: "internal/ops/deploy internal/controller/deploy internal/kinds/services/environments internal/api/owner"},

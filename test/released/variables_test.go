@@ -7,7 +7,7 @@ import (
 	"devctl/internal/base/secretfile"
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
-	"devctl/internal/ops/variables"
+	"devctl/internal/ops/variablekeys"
 )
 
 // TestSecretVariables opens the file of 0.3.0, the first release that has one.
@@ -16,7 +16,7 @@ func TestSecretVariables(t *testing.T) {
 	dir := Unpack(t, "testdata/c657627f")
 	file, err := secretfile.Read(dir + "/Pulumi.released.secrets")
 	check(t, err)
-	keys := variables.Keys{
+	keys := variablekeys.Keys{
 		Owner:   "devctl/" + stack,
 		Ciphers: []driver.Cipher{engine.Passphrase{Options: engine.Options{Home: dir + "/home"}}},
 		Stack:   func(context.Context) (string, error) { return "", nil },

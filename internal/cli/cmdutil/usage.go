@@ -117,6 +117,13 @@ func Exactly(names ...string) cobra.PositionalArgs {
 	}
 }
 
+// AtLeastOne accepts one argument or more.
+func AtLeastOne(name string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		return Exactly(slices.Repeat([]string{name}, max(1, len(args)))...)(cmd, args)
+	}
+}
+
 // AtMostOne accepts one argument or none.
 func AtMostOne(name string) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {

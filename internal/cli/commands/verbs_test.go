@@ -24,7 +24,8 @@ func TestOneVerbForEachAction(t *testing.T) {
 	}
 	root := commands.NewRootCommand(clitest.NewWorld(t).Session)
 	for _, cmd := range allCommands(root) {
-		if cmd.CommandPath() == "devctl secrets get" { // it prints the bare value that set has stored, and describes nothing
+		// These belong to a set: get prints the bare value, and unset can write a line that leaves the variable out.
+		if path := cmd.CommandPath(); path == "devctl secrets get" || path == "devctl config unset" {
 			continue
 		}
 		for verb, others := range avoid {

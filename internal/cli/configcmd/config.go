@@ -1,4 +1,4 @@
-// Package configcmd has the commands that check, compare and render specs.
+// Package configcmd has the commands that change variables, and that check, compare and render specs.
 package configcmd
 
 import (
@@ -22,13 +22,15 @@ import (
 func NewConfigCommand(sess *session.Session) *cobra.Command {
 	return cmdutil.NewGroup(&cobra.Command{
 		Use:   "config",
-		Short: "Describe, validate and compare specs",
-		Long: `Describes the keys of a spec (stacks/Pulumi.<stack>.yaml), validates specs and compares them. These commands change
-nothing.`,
-		Example: `  devctl config check
+		Short: "Set environment variables, and validate and compare specs",
+		Long: `Sets and lists the variables of your services. It also describes the keys of a spec (stacks/Pulumi.<stack>.yaml),
+validates specs and compares them. These commands change no running stack.`,
+		Example: `  devctl config set LOG_LEVEL=info -s prod
+  devctl config check
   devctl config diff staging prod
   devctl config schema`,
-	}, newConfigCheckCommand(sess), newConfigDiffCommand(sess), newConfigSchemaCommand(sess))
+	}, newConfigSetCommand(sess), newConfigUnsetCommand(sess), newConfigListCommand(sess),
+		newConfigCheckCommand(sess), newConfigDiffCommand(sess), newConfigSchemaCommand(sess))
 }
 
 func newConfigSchemaCommand(sess *session.Session) *cobra.Command {

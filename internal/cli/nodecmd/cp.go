@@ -24,6 +24,7 @@ container as SERVICE:PATH, or as web-2:PATH for the second instance of "web". If
 into it. If SOURCE ends with "/.", only its content is copied.
 
 In the container, copies belong to its user. Those outside a volume are lost when it restarts.
+On this machine, git, builds and mounts leave out new copies, because they may have data. Rename one to use it there.
 With --access, this needs the role operator.`,
 		Example: `  devctl cp db:/tmp/dump.sql .
   devctl cp ./images/. wiki:/var/www/images`,
@@ -39,6 +40,7 @@ With --access, this needs the role operator.`,
 			if err != nil {
 				return err
 			}
+			container.Created = sess.KeepPrivate
 			run := container.Download
 			if source == "" {
 				run = container.Upload

@@ -12,15 +12,6 @@ import (
 
 // An app has secret variables, but no state, and so none of devctl's own secrets.
 
-// specOf returns the spec of the selected stack, also in the repository of an app.
-func specOf(sess *session.Session) (*stacks.Spec, error) {
-	if !sess.InApp() {
-		return sess.Spec()
-	}
-	_, spec, err := sess.Files()
-	return spec, err
-}
-
 // listOwn describes devctl's own secrets.
 func listOwn(ctx context.Context, sess *session.Session, spec *stacks.Spec) ([]secrets.Secret, error) {
 	if sess.InApp() {

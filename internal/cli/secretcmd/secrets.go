@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -53,7 +54,7 @@ set. Set the missing ones before you run "devctl up".`,
 		Annotations: cmdutil.Needs(cmdutil.Project),
 		Args:        cmdutil.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			spec, err := specOf(sess)
+			spec, err := sess.OwnSpec()
 			if err != nil {
 				return err
 			}
@@ -76,9 +77,12 @@ func writeSecrets(ctx context.Context, sess *session.Session, spec *stacks.Spec,
 		return err
 	}
 	views = append(views, variables...)
-	if format == output.Table && len(keys) > 0 {
-		views = lists.Filter(views, func(v secrets.Secret) bool { return slices.Contains(keys, v.Key) })
-		if len(views) == 0 {
+	switch {
+	case format != output.Table:
+	case len(keys) == 0:
+		views = slices.DeleteFunc(views, func(v secrets.Secret) bool { return spec.IsIdle(v.Key) && v.From == secrets.FromGenerated })
+	default:
+		if views = lists.Filter(views, func(v secrets.Secret) bool { return slices.Contains(keys, v.Key) }); len(views) == 0 {
 			return nil
 		}
 	}
@@ -107,7 +111,10 @@ func newSecretsImportCommand(sess *session.Session) *cobra.Command {
 is invalid, nothing is imported. devctl then lists all problems with their lines, but without values. The next
 "devctl up" replaces generated passwords with the imported ones.
 
-In a stack with Compose files, a key that devctl does not use itself is a variable for these files.`,
+In a stack with Compose files, a key that devctl does not use itself is a secret variable for these files. It replaces
+a plain one. "devctl config set --file" sorts plain from secret variables instead.
+
+Afterwards, git, builds and mounts leave out the file.`,
 		Example: `  devctl secrets import ~/prod.secrets -s prod
   pass show devctl/prod | devctl secrets import -s prod -`,
 		Annotations: cmdutil.Needs(cmdutil.Project),
@@ -122,7 +129,7 @@ In a stack with Compose files, a key that devctl does not use itself is a variab
 
 func runSecretsImport(cmd *cobra.Command, sess *session.Session, file string, format output.Format) error {
 	ctx := cmd.Context()
-	spec, err := specOf(sess)
+	spec, err := sess.OwnSpec()
 	if err != nil {
 		return err
 	}
@@ -138,6 +145,9 @@ func runSecretsImport(cmd *cobra.Command, sess *session.Session, file string, fo
 		name = "stdin"
 	} else if info, err := os.Stat(file); err == nil && info.Mode().Perm()&host.NobodyElse != 0 {
 		sess.Warnf("others can read %s (mode %04o): chmod 600 it, or remove it.", file, info.Mode().Perm())
+	}
+	if filepath.Base(file) != spec.VariablesFile() {
+		sess.KeepImportPrivate(file)
 	}
 	values, err := parseInput(spec, name, data)
 	if err != nil {
@@ -180,22 +190,26 @@ func setSecrets(ctx context.Context, sess *session.Session, spec *stacks.Spec, i
 func newSecretsSetCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:   "set KEY",
-		Short: "Set one secret, from stdin or a hidden prompt",
-		Long: `Sets one secret of the stack, or a variable for its Compose files. The value is read from stdin, or from a hidden
-prompt on a terminal. An argument would be visible in the shell's history and in the process list.`,
+		Use:   "set KEY|KEY=VALUE...",
+		Short: "Set secrets, from arguments, stdin or a hidden prompt",
+		Long: `Sets secrets of the stack, or secret variables for its Compose files. With only a key, the value is read from stdin,
+or from a hidden prompt on a terminal. Prefer that: the shell's history and the process list show an argument.`,
 		Example: `  devctl secrets set STRIPE_KEY -s prod
+  devctl secrets set MAIL_USER=shop MAIL_PASSWORD="$PASSWORD"
   openssl rand -hex 32 | devctl secrets set redis-app
   devctl secrets set DIGITALOCEAN_TOKEN -s prod < token`,
 		Annotations: cmdutil.Needs(cmdutil.Project),
 		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return cmdutil.Usagef(cmd, "others can read arguments, so give the value on stdin: usage: %s", cmd.UseLine())
+			if len(args) <= 1 {
+				return cmdutil.Exactly("KEY")(cmd, args)
 			}
-			return cmdutil.Exactly("KEY")(cmd, args)
+			if slices.ContainsFunc(args, func(arg string) bool { return !strings.Contains(arg, "=") }) {
+				return cmdutil.Usagef(cmd, "write KEY=VALUE, or only one key and give the value on stdin: usage: %s", cmd.UseLine())
+			}
+			return nil
 		},
 		ValidArgsFunction: completeSecrets(sess),
-		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsSet(cmd, sess, args[0], format) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsSet(cmd, sess, args, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
@@ -206,25 +220,38 @@ func unknownKey(cmd *cobra.Command, sess *session.Session, err error) error {
 	return ops.WithNext(err, sess.Command("secrets list")+" lists the keys")
 }
 
-func runSecretsSet(cmd *cobra.Command, sess *session.Session, key string, format output.Format) error {
-	spec, err := specOf(sess)
+func runSecretsSet(cmd *cobra.Command, sess *session.Session, args []string, format output.Format) error {
+	spec, err := sess.OwnSpec()
 	if err != nil {
 		return err
 	}
-	secret, err := spec.FindSecret(key)
-	if err != nil && !spec.IsVariable(key) {
-		return unknownKey(cmd, sess, err)
-	}
-	value, err := readSecret(cmd.Context(), sess, key)
-	if err != nil {
-		return err
-	}
-	in, check := input{own: []stacks.SecretValue{{Secret: secret, Value: value}}}, secret.Check
-	if spec.IsVariable(key) {
-		in, check = input{variables: map[string]string{key: value}}, checkGiven
-	}
-	if message := check(value); message != "" {
-		return cmdutil.Usagef(cmd, "the value of %s %s; nothing was changed", key, message)
+
+	in := input{variables: map[string]string{}}
+	for _, arg := range args {
+		key, value, given := strings.Cut(arg, "=")
+		secret, err := spec.FindSecret(key)
+		if err != nil && !spec.IsVariable(key) {
+			return unknownKey(cmd, sess, err)
+		}
+		if given && strings.Trim(value, "=") == "" { // the whole argument may be a value in base64
+			return cmdutil.Usagef(cmd, "an argument has no value after its =; nothing was changed")
+		}
+		if !given {
+			if value, err = readSecret(cmd.Context(), sess, key); err != nil {
+				return err
+			}
+		}
+
+		check := checkGiven
+		if spec.IsVariable(key) {
+			in.variables[key] = value
+		} else {
+			check = secret.Check
+			in.own = append(in.own, stacks.SecretValue{Secret: secret, Value: value})
+		}
+		if message := check(value); message != "" {
+			return cmdutil.Usagef(cmd, "the value of %s %s; nothing was changed", key, message)
+		}
 	}
 	return setSecrets(cmd.Context(), sess, spec, in, format)
 }
@@ -244,39 +271,52 @@ func readSecret(ctx context.Context, sess *session.Session, key string) (string,
 func newSecretsRemoveCommand(sess *session.Session) *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
-		Use:   "delete KEY",
-		Short: "Delete an imported secret",
-		Long: `Removes a secret variable, or a secret that was imported on this machine. A password that is in use stays in use
+		Use:   "delete KEY...",
+		Short: "Delete imported secrets",
+		Long: `Removes secret variables, or secrets that were imported on this machine. A password that is in use stays in use
 until you set another one, because the stack's state keeps it.`,
 		Example:           "  devctl secrets delete DIGITALOCEAN_TOKEN -s prod",
 		Annotations:       cmdutil.Needs(cmdutil.Project),
-		Args:              cmdutil.Exactly("KEY"),
+		Args:              cmdutil.AtLeastOne("KEY"),
 		ValidArgsFunction: completeSecrets(sess),
-		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsRemove(cmd, sess, args[0], format) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return runSecretsRemove(cmd, sess, args, format) },
 	}
 	cmdutil.AddFormat(cmd, &format)
 	return cmd
 }
 
-func runSecretsRemove(cmd *cobra.Command, sess *session.Session, key string, format output.Format) error {
+func runSecretsRemove(cmd *cobra.Command, sess *session.Session, keys []string, format output.Format) error {
 	ctx := cmd.Context()
-	spec, err := specOf(sess)
+	spec, err := sess.OwnSpec()
 	if err != nil {
 		return err
 	}
-	if spec.IsVariable(key) {
-		if err := removeVariable(ctx, sess, spec, key); err != nil {
+
+	names := lists.Filter(lists.Union(keys), spec.IsVariable)
+	var own []stacks.Secret
+	for _, key := range lists.Without(keys, names) {
+		secret, err := spec.FindSecret(key)
+		if err != nil {
+			return unknownKey(cmd, sess, err)
+		}
+		if sess.InApp() {
+			return refuseOwn(key)
+		}
+		own = append(own, secret)
+	}
+
+	if err := removeVariables(ctx, sess, spec, names); err != nil {
+		return err
+	}
+	for _, secret := range own {
+		if err := removeOwn(ctx, sess, spec, secret); err != nil {
 			return err
 		}
-		return writeSecrets(ctx, sess, spec, format, key)
 	}
-	secret, err := spec.FindSecret(key)
-	if err != nil {
-		return unknownKey(cmd, sess, err)
-	}
-	if sess.InApp() {
-		return refuseOwn(key)
-	}
+	return writeSecrets(ctx, sess, spec, format, keys...)
+}
+
+func removeOwn(ctx context.Context, sess *session.Session, spec *stacks.Spec, secret stacks.Secret) error {
 	release, err := sess.HoldSecrets(spec.Stack)
 	if err != nil {
 		return err
@@ -290,15 +330,16 @@ func runSecretsRemove(cmd *cobra.Command, sess *session.Session, key string, for
 	if err != nil {
 		return err
 	}
-	if _, found := set[secret.Config]; found {
-		if err := state.RemoveSecret(ctx, secret.Config); err != nil {
-			return err
-		}
-		sess.Say("Removed %s of stack %s.", key, spec.Stack)
-	} else {
-		sess.Say("%s was not imported for stack %s on this machine.", key, spec.Stack)
+
+	if _, found := set[secret.Config]; !found {
+		sess.Say("%s was not imported for stack %s on this machine.", secret.Key, spec.Stack)
+		return nil
 	}
-	return writeSecrets(ctx, sess, spec, format, key)
+	if err := state.RemoveSecret(ctx, secret.Config); err != nil {
+		return err
+	}
+	sess.Say("Removed %s of stack %s.", secret.Key, spec.Stack)
+	return nil
 }
 
 func newSecretsExampleCommand(sess *session.Session) *cobra.Command {

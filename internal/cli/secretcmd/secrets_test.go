@@ -72,7 +72,7 @@ func TestSecretsSet(t *testing.T) {
 	t.Parallel()
 	w := clitest.NewWorld(t)
 	w.Run("secrets", "set", "redis-ap").Want(t, 2, `unknown secret "redis-ap": did you mean redis-app?`, "next: devctl secrets list lists the keys")
-	w.Run("secrets", "set", "redis-app", clitest.SecretValue).Want(t, 2, "others can read arguments, so give the value on stdin")
+	w.Run("secrets", "set", "redis-app", clitest.SecretValue).Want(t, 2, "write KEY=VALUE, or only one key and give the value on stdin")
 	w.Session.Streams.In = strings.NewReader("REPLACE-ME\n")
 	w.Run("secrets", "set", "redis-app").Want(t, 2, "the value of redis-app is still the placeholder of secrets.example")
 	w.Session.Streams.In = strings.NewReader("short\n")

@@ -119,3 +119,13 @@ func TestBadVariables(t *testing.T) {
 	w.Write("stacks/Pulumi.local.secrets", "\n<<<<<<< HEAD\n")
 	run(w, "1", "set", "A").Want(t, 1, "Pulumi.local.secrets:2: ", "finish the merge")
 }
+
+func TestListOmitsPasswordsOfAMissingCluster(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	w.Write("stacks/Pulumi.local.yaml", "config: {'devctl:provider': local, 'devctl:redis': {shards: 0}}")
+
+	if out := run(w, "", "list").Want(t, 0).Out; strings.Contains(out, "redis-") || !strings.Contains(out, "haproxy-stats") {
+		t.Errorf("it lists:\n%s", out)
+	}
+}

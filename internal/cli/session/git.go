@@ -13,6 +13,7 @@ import (
 	"devctl/internal/ops"
 	"devctl/internal/ops/gitignore"
 	"devctl/internal/ops/host"
+	"devctl/stacks"
 )
 
 // KeepOutOfGit calls write for a file or a folder with secrets or data. It first makes git, builds and mounted folders
@@ -47,6 +48,27 @@ func (s *Session) KeepOutOfGit(path string, write func() error) error {
 		return errors.Join(err, ops.WithNext(lost, "move it out of the project"))
 	}
 	return err
+}
+
+// KeepPrivate is KeepOutOfGit for a path that the user has chosen, and may mean to commit. So it only warns.
+func (s *Session) KeepPrivate(path string) {
+	if _, err := gitignore.Add(s.Hard, path); err != nil {
+		s.Warnf("your next commit can contain %s: %s.", path, err)
+		return
+	}
+	if _, err := s.recordExport(path, true); err != nil {
+		s.Warnf("your next build can contain %s: %s.", path, err)
+	}
+}
+
+// KeepImportPrivate is KeepPrivate for a file from which secrets are read. A stack may need one with a name such as
+// .env.prod, for which other rules apply.
+func (s *Session) KeepImportPrivate(file string) {
+	name := filepath.Base(file)
+	info, err := os.Lstat(file)
+	if err == nil && info.Mode().IsRegular() && name != stacks.DefaultEnvFile && name != stacks.OwnEnvFile(s.Global.Stack) {
+		s.KeepPrivate(file)
+	}
 }
 
 // isUnchanged reports whether a path is missing, or as it was. before is nil if it was missing.

@@ -10,7 +10,7 @@ import (
 
 	"devctl/internal/base/secretfile"
 	"devctl/internal/ops/host"
-	"devctl/internal/ops/variables"
+	"devctl/internal/ops/variablekeys"
 	"devctl/stacks"
 )
 
@@ -44,7 +44,7 @@ func (s *Session) findOwnSecrets(spec *stacks.Spec) {
 // ofColleague reports whether the error of opening the spec's variables means that they are for another machine's stack.
 // An offline command cannot tell, because it does not ask the stack for its key.
 func (s *Session) ofColleague(spec *stacks.Spec, err error) bool {
-	_, foreign := errors.AsType[variables.ForeignError](err)
+	_, foreign := errors.AsType[variablekeys.ForeignError](err)
 	return foreign && spec.IsPersonal() && spec.OwnSecretsFile == "" && !s.Variables.Offline
 }
 

@@ -12,7 +12,7 @@ import (
 	"devctl/internal/engine"
 	"devctl/internal/ops"
 	"devctl/internal/ops/secrets"
-	"devctl/internal/ops/variables"
+	"devctl/internal/ops/variablekeys"
 	"devctl/stacks"
 )
 
@@ -146,7 +146,7 @@ func (s *Session) RotateServiceKey(ctx context.Context, spec *stacks.Spec) error
 	}
 
 	err = s.WithControllers(ctx, func(c Cluster, out *stacks.Outputs) error {
-		return variables.RotateStackKey(ctx, c, out.VaultKey(), func(next string) error {
+		return variablekeys.RotateStackKey(ctx, c, out.VaultKey(), func(next string) error {
 			spec.RotatedServiceKey = next
 			what := " the key of the generated secrets of stack " + spec.Stack
 			return UpdateOnly(ctx, s, spec, secrets.PasswordType, "Rotating"+what, "Rotated"+what)

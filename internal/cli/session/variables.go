@@ -12,7 +12,7 @@ import (
 	"devctl/internal/clouds/driver"
 	"devctl/internal/engine"
 	"devctl/internal/ops/statecopy"
-	"devctl/internal/ops/variables"
+	"devctl/internal/ops/variablekeys"
 	"devctl/stacks"
 )
 
@@ -26,13 +26,13 @@ type Variables struct {
 }
 
 // VariableKeys returns the ways to the key of a stack's secret variables.
-func (s *Session) VariableKeys(spec *stacks.Spec) (variables.Keys, error) {
+func (s *Session) VariableKeys(spec *stacks.Spec) (variablekeys.Keys, error) {
 	o, err := s.EngineOptions(engine.Options{Stack: spec.Stack, PassphraseCreated: s.TellPassphrase})
 	if err != nil {
-		return variables.Keys{}, err
+		return variablekeys.Keys{}, err
 	}
 
-	keys := variables.Keys{Owner: o.Project + "/" + spec.Stack, Ciphers: []driver.Cipher{engine.Passphrase{Options: o}}}
+	keys := variablekeys.Keys{Owner: o.Project + "/" + spec.Stack, Ciphers: []driver.Cipher{engine.Passphrase{Options: o}}}
 	if o.Passphrase == "" || s.Variables.rotated != "" { // a wrong variable must not go unnoticed
 		for _, former := range (engine.Passphrase{Options: o}).Former() {
 			keys.Ciphers = append(keys.Ciphers, former)
@@ -100,7 +100,7 @@ func (s *Session) openVariables(spec *stacks.Spec, file secretfile.File) (map[st
 	}
 	values, err := keys.Open(s.Hard, file)
 	if err != nil && !s.ofColleague(spec, err) {
-		if _, foreign := errors.AsType[variables.ForeignError](err); foreign && s.copiedSpec(spec.Stack) != nil {
+		if _, foreign := errors.AsType[variablekeys.ForeignError](err); foreign && s.copiedSpec(spec.Stack) != nil {
 			err = fmt.Errorf("%w; if the stack has a new passphrase, `%s` asks for it", err, s.Command(statecopy.ImportCommand))
 		}
 		return values, err

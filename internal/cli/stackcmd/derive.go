@@ -10,16 +10,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"devctl/internal/base/lists"
+	"devctl/internal/cli/cmdutil"
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/ops"
 	"devctl/internal/ops/compose"
 	"devctl/internal/ops/drafts"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
 // derive writes a stack for the project's app, or a copy of another stack.
-func derive(cmd *cobra.Command, sess *session.Session, project *stacks.Project, r drafts.Request, format output.Format) error {
+func derive(cmd *cobra.Command, sess *session.Session, project *stacks.Project, r drafts.Request, opts stackInitOptions) error {
 	survey := func() error { return compose.Survey(&r.App, r.Stack, sess.Environ()) }
 	if err := ops.Abandonable(sess.Interrupted, survey); err != nil {
 		return err
@@ -40,26 +42,53 @@ func derive(cmd *cobra.Command, sess *session.Session, project *stacks.Project, 
 		}
 	}
 
-	var variables drafts.Variables
-	surveyVariables := func() error {
-		variables = compose.SurveyVariables(draft.Spec, draft.Model)
-		return nil
-	}
-	if err := ops.Abandonable(sess.Interrupted, surveyVariables); err != nil {
-		return err
-	}
-
-	asking := interview{sess: sess, project: project, request: r, draft: draft}
-	if draft.Spec.Facts().Remote && sess.Streams.InTerminal && sess.Streams.ErrTerminal && !sess.Global.Yes {
-		if err := asking.askAll(cmd, variables); err != nil {
+	asking := interview{sess: sess, project: project, request: r, draft: draft, given: given{file: opts.variables}}
+	if opts.variables != "" {
+		if len(draft.Spec.Services) == 0 {
+			return cmdutil.Usagef(cmd, "--variables needs a Compose file in this directory")
+		}
+		on := *sess
+		on.Global.Stack = r.Stack
+		if asking.given.values, err = on.ReadValues(opts.variables); err != nil {
 			return err
 		}
 	}
-	return writeDraft(cmd, &asking, variables, format)
+
+	asks := draft.Spec.Facts().Remote && sess.Streams.InTerminal && sess.Streams.ErrTerminal && !sess.Global.Yes
+	if asks {
+		if err := asking.askSpec(cmd); err != nil {
+			return err
+		}
+	}
+	vars, err := asking.surveyVariables() // the answers can remove services
+	if err == nil && asks {
+		err = asking.askVariables(cmd.Context(), vars)
+	}
+	if err != nil {
+		return err
+	}
+	return writeDraft(cmd, &asking, vars, opts.format)
+}
+
+// surveyVariables returns the variables that the draft must still decide.
+func (i *interview) surveyVariables() (variables.Draft, error) {
+	var vars variables.Draft
+	err := ops.Abandonable(i.sess.Interrupted, func() error {
+		vars = compose.SurveyVariables(i.draft)
+		return nil
+	})
+	if err != nil {
+		return variables.Draft{}, err
+	}
+
+	if i.given.values != nil {
+		i.given.leftOut = vars.Follow(i.given.values)
+	}
+	return vars, nil
 }
 
 // writeDraft writes the files and the secrets of a new stack, and says what is left to do.
-func writeDraft(cmd *cobra.Command, asked *interview, variables drafts.Variables, format output.Format) error {
+func writeDraft(cmd *cobra.Command, asked *interview, vars variables.Draft, format output.Format) error {
 	ctx := cmd.Context()
 	sess := asked.sess
 	r := asked.request
@@ -67,15 +96,19 @@ func writeDraft(cmd *cobra.Command, asked *interview, variables drafts.Variables
 	if err := draft.Write(); err != nil {
 		return notCreated(cmd, r.Stack, err)
 	}
-	written, err := variables.Write(r.Stack)
+	written, err := vars.Write(r.Stack)
 	if err != nil {
 		return err
 	}
-	draft.EnvFiles = lists.Map(written, nearby)
+	if err := asked.given.write(sess, draft.Spec); err != nil {
+		return err
+	}
+	written = lists.Union(written, asked.given.change.Files())
+	draft.EnvFiles = lists.Map(written, session.Nearby)
 
 	stored := storeSecrets(ctx, sess, r.Stack, asked.secrets)
 	files := draft.EnvFiles
-	if storeVariables(ctx, sess, draft.Spec, variables) {
+	if storeVariables(ctx, sess, draft.Spec, vars, asked.given) {
 		files = append(slices.Clip(files), draft.Spec.SecretsFile())
 	}
 
@@ -90,21 +123,26 @@ func writeDraft(cmd *cobra.Command, asked *interview, variables drafts.Variables
 		sess.Warnf("no service has a host, so https://%s leads nowhere. To serve %s there, use the comment in compose.%s.yaml.",
 			draft.Domain, port, r.Stack)
 	}
+	sess.Warn(compose.Development(draft.Spec, sess.Environ()))
+	if hint := managedHint(sess, draft.Spec); hint != "" && !asked.offeredManaged && !cmd.Flags().Changed("managed") {
+		sess.Say("%s", hint)
+	}
 	chooseCoreOS(ctx, sess, r.Stack)
 
-	steps := stepsFor(ctx, variables, written)
+	steps := stepsFor(ctx, vars, written)
 	draft.Variables = steps.names()
 	draft.Secrets = steps.secrets
 	return output.Write(sess.Streams.Out, format, draft.Created, func(w io.Writer) error {
 		spec := draft.Spec
-		summary := describe(sess, draft, variables, files)
+		summary := describe(sess, asked, vars, files)
 		next := nextSteps(sess, &draft.Created, spec.Provider, unsetSecrets(spec, stored), steps)
 		return output.WriteLines(w, slices.Concat(summary, describeLosses(spec), describeProtection(sess, spec), next))
 	})
 }
 
 // describe says what was derived. variableFiles are those that have got variables.
-func describe(sess *session.Session, draft *drafts.Draft, variables drafts.Variables, variableFiles []string) []string {
+func describe(sess *session.Session, asked *interview, vars variables.Draft, variableFiles []string) []string {
+	draft := asked.draft
 	spec := draft.Spec
 	region, _ := spec.Bucket()
 	g := output.NewGrid()
@@ -121,9 +159,11 @@ func describe(sess *session.Session, draft *drafts.Draft, variables drafts.Varia
 	}
 	g.Optional("  Services", spec.ComposeFiles()...)
 	g.Optional("  URLs", draft.URLs...)
+	g.Optional("  Managed", strings.Join(asked.request.Answers.Managed, ", "))
 	if len(spec.Services) > 0 {
 		g.Optional("  Variables", "from "+spec.VariablesFile()+" and `devctl secrets`")
-		g.Optional("  Copied", describeCopies(variables)...)
+		g.Optional("  Copied", describeCopies(vars)...)
+		asked.given.describe(g)
 	}
 	g.Optional("  Backups", spec.BackupFolder())
 	g.Optional("  Alarms", lists.Filter(stacks.URLReceivers(), spec.HasReceiver)...)

@@ -81,24 +81,24 @@ func runInit(cmd *cobra.Command, sess *session.Session, name string, format outp
 	if created.Project != "" {
 		files += " and " + created.Project
 	}
-	lines := append([]string{"Wrote " + files + "."}, managedHint(sess)...)
+	lines := []string{"Wrote " + files + "."}
+	if spec, err := sess.Spec(); err == nil { // up reports the error
+		if hint := managedHint(sess, spec); hint != "" {
+			lines = append(lines, hint)
+		}
+	}
 	return sess.Write(format, created, append(lines,
 		"Stack "+sess.OutStyle().Bold(name)+" has one main node and one worker. To start it:",
 		"  "+sess.Command("up"))...)
 }
 
-// managedHint returns a line if devctl could manage databases of the Compose files.
-func managedHint(sess *session.Session) []string {
-	spec, err := sess.Spec()
-	if err != nil { // up reports it
-		return nil
-	}
+// managedHint returns a line if devctl could manage databases of the Compose files, or "".
+func managedHint(sess *session.Session, spec *stacks.Spec) string {
 	keys := compose.Manageable(spec, sess.Environ())
 	if len(keys) == 0 {
-		return nil
+		return ""
 	}
-	return []string{"Your databases run as they are. For managed ones with failover, see " +
-		strings.Join(keys, " and ") + " in `devctl docs databases`."}
+	return "Your databases run as they are. For managed ones with failover, see " + strings.Join(keys, " and ") + " in `devctl docs databases`."
 }
 
 // ownNetworks returns the networks of this machine, among them those of running stacks.

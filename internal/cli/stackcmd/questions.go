@@ -43,6 +43,7 @@ var questions = []question{
 		onServers: "Domain of the app",
 		set:       text(func(a *drafts.Answers) *string { return &a.Domain })},
 	{flag: "web", usage: "`SERVICE:PORT` that gets the domain, if no service has a host", set: setWeb},
+	{flag: "managed", usage: "`SERVICES` with a database that managed ones replace, separated by commas", set: addManaged},
 	{flag: "hosted-zone", usage: "create DNS records in this `ZONE` of the cloud",
 		set: text(func(a *drafts.Answers) *string { return &a.HostedZone })},
 	{flag: "cidr", usage: "`RANGE` of the stack's network, such as 10.60.0.0/16; a later change loses the data",
@@ -67,12 +68,19 @@ func addServer(a *drafts.Answers, target string) error {
 	return nil
 }
 
-// noWebsite answers the question for the port that gets the domain.
-const noWebsite = "none"
+// none declines an offer.
+const none = "none"
 
 func setWeb(a *drafts.Answers, port string) error {
-	if port != noWebsite {
+	if port != none {
 		a.Web = port
+	}
+	return nil
+}
+
+func addManaged(a *drafts.Answers, list string) error {
+	if list != none {
+		a.Managed = slices.Concat(a.Managed, strings.Fields(strings.ReplaceAll(list, ",", " ")))
 	}
 	return nil
 }
@@ -134,23 +142,25 @@ func answersOf(cmd *cobra.Command) (a drafts.Answers, given bool, err error) {
 
 // interview completes the draft of a stack on the terminal.
 type interview struct {
-	sess    *session.Session
-	project *stacks.Project
-	request drafts.Request
-	draft   *drafts.Draft
-	secrets []stacks.SecretValue // that it has asked for; a value is empty if the user had none
-	offered bool                 // it has asked for the website
+	sess           *session.Session
+	project        *stacks.Project
+	request        drafts.Request
+	draft          *drafts.Draft
+	secrets        []stacks.SecretValue // that it has asked for; a value is empty if the user had none
+	offered        bool                 // it has asked for the website
+	offeredManaged bool
+	given          given
 }
 
-// askAll asks for the spec, for the website and for the variables of the services.
-func (i *interview) askAll(cmd *cobra.Command, variables drafts.Variables) error {
+// askSpec asks for the spec, for the website and for the databases.
+func (i *interview) askSpec(cmd *cobra.Command) error {
 	if err := i.run(cmd); err != nil {
 		return err
 	}
 	if err := i.askWebsite(cmd); err != nil {
 		return err
 	}
-	return i.askVariables(cmd.Context(), variables)
+	return i.askManaged(cmd)
 }
 
 func (i *interview) run(cmd *cobra.Command) error {
@@ -177,8 +187,18 @@ func (i *interview) askWebsite(cmd *cobra.Command) error {
 		return nil
 	}
 	i.offered = true
-	prompt := fmt.Sprintf("Service and port that everybody reaches at https://%s, or %s", i.draft.Domain, noWebsite)
+	prompt := fmt.Sprintf("Service and port that everybody reaches at https://%s, or %s", i.draft.Domain, none)
 	return i.ask(cmd.Context(), question{flag: "web", prompt: prompt, set: setWeb})
+}
+
+// askManaged offers managed databases in place of the app's own.
+func (i *interview) askManaged(cmd *cobra.Command) error {
+	if len(i.request.App.Replaceable(i.request.Stack)) == 0 || cmd.Flags().Changed("managed") {
+		return nil
+	}
+	i.offeredManaged = true
+	prompt := "Services that managed databases with failover replace, or " + none
+	return i.ask(cmd.Context(), question{flag: "managed", prompt: prompt, set: addManaged})
 }
 
 // ask repeats a question until the spec is valid with the answer.
@@ -226,6 +246,8 @@ func (i *interview) usual(ctx context.Context, q question) string {
 		return region
 	case "web":
 		return i.draft.Offer.String()
+	case "managed":
+		return strings.Join(i.request.App.Replaceable(i.request.Stack), ",")
 	case "ssh-key":
 		files, _ := filepath.Glob(filepath.Join(i.sess.Getenv("HOME"), ".ssh", "id_*.pub")) // there may be none
 		return cmp.Or(files...)

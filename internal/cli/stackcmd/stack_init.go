@@ -22,10 +22,11 @@ import (
 )
 
 type stackInitOptions struct {
-	format  output.Format
-	from    string
-	size    string
-	example bool
+	format    output.Format
+	from      string
+	size      string
+	example   bool
+	variables string
 }
 
 func newStackInitCommand(sess *session.Session) *cobra.Command {
@@ -42,7 +43,10 @@ Without a terminal, it lists the values that you must fill in.
 
 It copies the plain variables that the services get from .env into .env.NAME. It asks for each secret, which it can
 generate, and for values that look like development, such as DEBUG=1. If no service has a host, it offers the domain
-to a web port.
+to a web port. It offers to replace a database's service with a managed one, as --managed does.
+
+--variables takes the values from a .env file or the output of "heroku config -s" instead, and sorts them into plain
+and secret ones. The stack leaves out those that only .env has.
 
 --size small is one main node, one worker and, for data, one data node. A lost machine means some downtime, but
 keeps its data. This is the default for an app without a Redis Cluster. --size ha keeps serving without any one machine,
@@ -56,6 +60,7 @@ the spec and the plain variables of another stack, but not its secrets or its ov
 		Example: `  devctl stack init alpha --from local && devctl up -s alpha
   devctl stack init prod --from servers --server root@203.0.113.1 --domain shop.example.com
   devctl stack init prod --from servers --server my-alias --backups https://s3.example.com/shop --alarms chat,ping
+  devctl stack init prod --from servers --server my-alias --managed db,cache --variables ~/heroku.env
   devctl stack init staging --from aws
   devctl stack init prod --from staging --size ha --domain shop.example.com
   devctl stack init prod --from aws -o json | jq -r '.edit[].key'`,
@@ -72,6 +77,7 @@ the spec and the plain variables of another stack, but not its secrets or its ov
 	cmd.Flags().StringVar(&opts.from, "from", "", "stack to copy, or provider: "+strings.Join(stacks.Providers(), ", "))
 	cmd.Flags().BoolVar(&opts.example, "example", false, "write the provider's example, without your services")
 	cmd.Flags().StringVar(&opts.size, "size", "", "number of machines: small, ha")
+	cmd.Flags().StringVar(&opts.variables, "variables", "", "`FILE` with the variables that the app has in production today")
 	cmd.MarkFlagsMutuallyExclusive("size", "example")
 	sizes := []string{string(drafts.PresetSmall), string(drafts.PresetHA)}
 	cmdutil.MustRegister(cmd, "size", cobra.FixedCompletions(sizes, cobra.ShellCompDirectiveNoFileComp))
@@ -107,8 +113,8 @@ func runStackInit(cmd *cobra.Command, sess *session.Session, name string, opts s
 			return err
 		}
 	}
-	if hasApp || copies || answered || opts.size != "" {
-		return derive(cmd, sess, project, request, opts.format)
+	if hasApp || copies || answered || opts.size+opts.variables != "" {
+		return derive(cmd, sess, project, request, opts)
 	}
 	created, err := drafts.FromExample(project, sess.Global.Dir, name, opts.from)
 	if err != nil {
@@ -171,7 +177,7 @@ func createdLines(sess *session.Session, c *drafts.Created) []string {
 
 // nextSteps returns what a new stack lacks, and the commands that create it.
 func nextSteps(sess *session.Session, c *drafts.Created, provider string, unset []stacks.Secret,
-	variables variableSteps) (lines []string) {
+	steps variableSteps) (lines []string) {
 	s := sess.OutStyle()
 	list := func(title string, optional bool) {
 		edits := lists.Filter(c.Edit, func(e drafts.EditedNext) bool { return e.Optional == optional })
@@ -187,7 +193,7 @@ func nextSteps(sess *session.Session, c *drafts.Created, provider string, unset 
 		lines = append(lines, g.Lines()...)
 	}
 	list("Fill in these values:", false)
-	lines = append(lines, variables.fillInLines(s)...)
+	lines = append(lines, steps.fillInLines(s)...)
 	list("Optional, but recommended:", true)
 	lines = append(lines, "", "Then:")
 	then := output.NewGrid()
@@ -196,7 +202,7 @@ func nextSteps(sess *session.Session, c *drafts.Created, provider string, unset 
 	if sess.Driver(provider).Account != nil {
 		then.Row("  "+on.Command("cloud setup"), s.Faint("# create the buckets"))
 	}
-	for _, name := range variables.secrets {
+	for _, name := range steps.secrets {
 		then.Row("  "+on.Command("secrets set "+name), s.Faint("# your services need it"))
 	}
 	if sess.Driver(provider).Account == nil { // a cloud has `secrets list` below
@@ -204,7 +210,7 @@ func nextSteps(sess *session.Session, c *drafts.Created, provider string, unset 
 			then.Row("  "+on.Command("secrets set "+secret.Key), s.Faint("# the spec needs it"))
 		}
 	}
-	for _, file := range variables.ignored {
+	for _, file := range steps.ignored {
 		then.Row("  git add -f "+file, s.Faint("# Git ignores it, but colleagues and CI need it"))
 	}
 	then.Row("  "+on.Command("config check"), s.Faint("# check the spec"))

@@ -3,8 +3,7 @@ package stackcmd
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,8 +12,9 @@ import (
 	"devctl/internal/cli/output"
 	"devctl/internal/cli/session"
 	"devctl/internal/clouds"
-	"devctl/internal/ops/drafts"
+	"devctl/internal/ops/compose"
 	"devctl/internal/ops/gitignore"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
@@ -25,9 +25,9 @@ const (
 )
 
 // askVariables asks for each variable that the stack cannot take from another file.
-func (i *interview) askVariables(ctx context.Context, variables drafts.Variables) error {
-	open := lists.Filter(variables.All, (*drafts.Variable).Open)
-	isSecret := func(v *drafts.Variable) bool { return v.Secret }
+func (i *interview) askVariables(ctx context.Context, vars variables.Draft) error {
+	open := lists.Filter(vars.All, (*variables.Choice).Open)
+	isSecret := func(v *variables.Choice) bool { return v.Secret }
 	if clouds.Cipher(i.draft.Spec.State.Secrets) != nil && slices.ContainsFunc(open, isSecret) {
 		i.sess.Say("Secret variables need the stack's key, which `cloud setup` creates. The last lines have their commands.")
 		open = slices.DeleteFunc(open, isSecret)
@@ -53,7 +53,7 @@ func (i *interview) askVariables(ctx context.Context, variables drafts.Variables
 }
 
 // askVariable repeats a question until the answer is valid or empty.
-func (i *interview) askVariable(ctx context.Context, v *drafts.Variable) error {
+func (i *interview) askVariable(ctx context.Context, v *variables.Choice) error {
 	ask := i.sess.Prompt().Ask
 	prompt := v.Name + ": "
 	switch {
@@ -78,9 +78,9 @@ func (i *interview) askVariable(ctx context.Context, v *drafts.Variable) error {
 }
 
 // answerVariable applies an answer, or says what is wrong with it.
-func (i *interview) answerVariable(v *drafts.Variable, answer string) (problem string) {
+func (i *interview) answerVariable(v *variables.Choice, answer string) (problem string) {
 	switch {
-	case answer == answerLeaveOut && v.Required:
+	case answer == answerLeaveOut && v.Required():
 		return "your Compose files need a value for " + v.Name
 	case answer == answerLeaveOut:
 		v.LeaveOut()
@@ -98,11 +98,51 @@ func (i *interview) answerVariable(v *drafts.Variable, answer string) (problem s
 	return ""
 }
 
-// storeVariables encrypts the secret variables from the interview. It only warns, because the spec is written, and the
-// next steps name those that it has not stored.
-func storeVariables(ctx context.Context, sess *session.Session, spec *stacks.Spec, variables drafts.Variables) (stored bool) {
+// given are the variables with which the app runs today, from --variables.
+type given struct {
+	file    string
+	values  map[string]string
+	leftOut []string // only the laptop has them
+	skipped []string // managed databases provide them
+	change  variables.Change
+}
+
+// write sorts the values into the files of a stack whose spec is written. Its secrets are not stored yet.
+func (g *given) write(sess *session.Session, spec *stacks.Spec) (err error) {
+	if len(g.values) == 0 {
+		return nil
+	}
+	g.change = *compose.Variables(spec, sess.Environ(), nil).Change()
+	if g.skipped, err = g.change.SetAll(g.values, ""); err != nil {
+		return fmt.Errorf("set the variables of %s: %w", g.file, err)
+	}
+	return g.change.Write()
+}
+
+// describe says what has become of the variables.
+func (g *given) describe(grid *output.Grid) {
+	row := func(title string, names []string, rest string) {
+		if len(names) > 0 {
+			grid.Optional(title, strings.Join(lists.Union(names), ", ")+rest)
+		}
+	}
+	names := map[variables.Kind][]string{}
+	for _, v := range g.change.Results {
+		names[v.Kind] = append(names[v.Kind], v.Name)
+	}
+
+	row("  Plain", names[variables.Plain], ": check that none is a secret")
+	row("  Secret", names[variables.Secret], "")
+	row("  Left out", g.leftOut, ", which "+g.file+" lacks")
+	row("  Skipped", g.skipped, ", which the managed databases provide")
+}
+
+// storeVariables encrypts the secret variables from the interview and from a file. It only warns, because the spec is
+// written, and the warning or the next steps say how to store them.
+func storeVariables(ctx context.Context, sess *session.Session, spec *stacks.Spec, vars variables.Draft, from given) (stored bool) {
 	values := map[string]string{}
-	for _, v := range variables.All {
+	maps.Copy(values, from.change.Secrets)
+	for _, v := range vars.All {
 		if v.Value != "" {
 			values[v.Name] = v.Value
 		}
@@ -114,7 +154,10 @@ func storeVariables(ctx context.Context, sess *session.Session, spec *stacks.Spe
 	err := encryptVariables(ctx, sess, spec, values)
 	if err != nil {
 		sess.Warnf("cannot store the secret variables: %s.", err)
-		for _, v := range variables.All {
+		if len(from.change.Secrets) > 0 {
+			sess.Say("Later, run `devctl -s %s config set --file %s`.", spec.Stack, shellwords.Readable(from.file))
+		}
+		for _, v := range vars.All {
 			v.Value = ""
 		}
 	}
@@ -138,13 +181,13 @@ func encryptVariables(ctx context.Context, sess *session.Session, spec *stacks.S
 
 // variableSteps is what the user must still do about the variables of a new stack.
 type variableSteps struct {
-	fillIn  []*drafts.Variable // plain ones
+	fillIn  []*variables.Choice // plain ones
 	secrets []string
 	ignored []string // the stack's files that Git would not add
 }
 
-func stepsFor(ctx context.Context, variables drafts.Variables, written []string) (steps variableSteps) {
-	for _, v := range lists.Filter(variables.All, (*drafts.Variable).Open) {
+func stepsFor(ctx context.Context, vars variables.Draft, written []string) (steps variableSteps) {
+	for _, v := range lists.Filter(vars.All, (*variables.Choice).Open) {
 		switch {
 		case !v.Secret:
 			steps.fillIn = append(steps.fillIn, v)
@@ -155,7 +198,7 @@ func stepsFor(ctx context.Context, variables drafts.Variables, written []string)
 
 	for _, file := range written {
 		if gitignore.Has(ctx, file) {
-			steps.ignored = append(steps.ignored, shellwords.Readable(nearby(file)))
+			steps.ignored = append(steps.ignored, shellwords.Readable(session.Nearby(file)))
 		}
 	}
 	return steps
@@ -163,7 +206,7 @@ func stepsFor(ctx context.Context, variables drafts.Variables, written []string)
 
 // names returns the variables that the stack still lacks, sorted.
 func (s variableSteps) names() []string {
-	names := slices.Concat(s.secrets, lists.Map(s.fillIn, func(v *drafts.Variable) string { return v.Name }))
+	names := slices.Concat(s.secrets, lists.Map(s.fillIn, func(v *variables.Choice) string { return v.Name }))
 	slices.Sort(names)
 	return slices.Compact(names)
 }
@@ -180,15 +223,15 @@ func (s variableSteps) fillInLines(style output.Style) []string {
 		if v.Doubtful {
 			why = "# the value in " + v.From + " may not suit this stack"
 		}
-		g.Row(fmt.Sprintf("  %s:%d", nearby(v.File), v.Number), v.Name, style.Faint(why))
+		g.Row(fmt.Sprintf("  %s:%d", session.Nearby(v.File), v.Number), v.Name, style.Faint(why))
 	}
 	return append([]string{"", "Remove the # before these variables, and give them values:"}, g.Lines()...)
 }
 
 // describeCopies names the variables whose lines were copied, by their source.
-func describeCopies(variables drafts.Variables) (lines []string) {
+func describeCopies(vars variables.Draft) (lines []string) {
 	copied := map[string][]string{}
-	for _, v := range variables.All {
+	for _, v := range vars.All {
 		if v.Copied() {
 			copied[v.From] = append(copied[v.From], v.Name)
 		}
@@ -197,13 +240,4 @@ func describeCopies(variables drafts.Variables) (lines []string) {
 		lines = append(lines, "from "+from+", for you to review: "+strings.Join(copied[from], ", "))
 	}
 	return lines
-}
-
-// nearby returns an absolute path from the working directory, if the file is below it.
-func nearby(path string) string {
-	dir, _ := os.Getwd() // without it, the path stays absolute
-	if relative, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(relative) {
-		return relative
-	}
-	return path
 }

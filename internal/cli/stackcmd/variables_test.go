@@ -173,3 +173,54 @@ func TestMistakeInTheOnlySpecIsNamed(t *testing.T) {
 	}
 	w.Run("config", "check", "-s", "local").Want(t, 2, `stack "local" does not exist`)
 }
+
+const (
+	lists = `x-app: &app
+  image: lists
+  env_file: .env
+  depends_on: [db, redis]
+services:
+  web: {<<: *app, command: ./manage.py runserver, ports: ["8000:8000"]}
+  worker: {<<: *app, environment: ["DATABASE_URL=postgres://lists:lists@db/lists"]}
+  db: {image: "postgres:17", environment: {POSTGRES_PASSWORD: lists}, volumes: ["data:/var/lib/postgresql/data"]}
+  redis: {image: "redis:7"}
+volumes: {data: }
+`
+	listsEnv = "DEBUG=1\nSECRET_KEY=dev\nTITLE=Lists\nDATABASE_URL=postgres://lists:lists@db/lists\nBROKER=redis://redis:6379/1\n"
+	exported = "DATABASE_URL='postgres://a:b@old/db'\nREDIS_URL='rediss://:b@old'\nSECRET_KEY='a$b'\nTITLE='Our lists'\nLEVEL=info\n"
+)
+
+func TestInitTakesADevelopmentFileToProduction(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string]string{"flags": " --web web:8000 --managed db,redis", "Enter at each question": ""} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w, _ := newApp(t)
+			w.Write("compose.yaml", lists)
+			w.Write(".env", listsEnv)
+			w.Write("old.env", exported)
+			if flags == "" {
+				answer(w, []string{"", "", "", ""}, "")
+			}
+
+			r := w.Run(strings.Fields(initOnServer+flags+" --variables "+filepath.Join(w.Dir, "old.env"))...).Want(t, 0, "has `runserver`")
+
+			clitest.Golden(t, "development.txt", r.Out+"\n"+read(w, ".env.prod")+"\n"+read(w, "compose.prod.yaml"))
+			w.Run("config", "check", "-s", "prod").Want(t, 0)
+			got := webOf(w, "prod") // of the worker
+			if got["SECRET_KEY"] != "a$b" || got["TITLE"] != "Our lists" || got["DEBUG"] != "" {
+				t.Errorf("the variables are %v", got)
+			}
+		})
+	}
+}
+
+func TestInitKeepsDatabasesWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
+	w, _ := newApp(t)
+	w.Write("compose.yaml", lists)
+	w.Write(".env", listsEnv)
+
+	w.Run(strings.Fields(initOnServer+" --managed web")...).Want(t, 2, "it can replace: db, redis")
+	w.Run(strings.Fields(initOnServer)...).Want(t, 0, "Your databases run as they are")
+}

@@ -85,13 +85,18 @@ func (l *reader) checkPrivate(s *source) {
 	if filepath.Base(s.Source) != stacks.DefaultEnvFile || !l.tracks(s.Source) {
 		l.refuseLaptopFile(key, s.Source)
 	}
-	if s.isFile {
+	if s.isFile || !s.copied {
 		return
 	}
 
-	names := slices.DeleteFunc(l.private.In(s.Source), func(name string) bool { return slices.Contains(s.MountPoints, name) })
-	l.noteWithheld(key, names, "it has its own mount")
-	l.warnOfStackFile(key, s.Source, names, "give it its own mount")
+	names := slices.DeleteFunc(l.private.In(s.Source), func(name string) bool {
+		isInside := func(hollow string) bool { return strings.HasPrefix(name+"/", hollow+"/") }
+		return slices.Contains(s.MountPoints, name) || slices.ContainsFunc(s.Hollow, isInside)
+	})
+	l.checkWithheld(key, s.Source, names, true, func(name string) string {
+		return fmt.Sprintf("if the app reads that file, add the mount %s:%s:ro. Otherwise give this mount %s: {exclude: [%s]}",
+			spelling(filepath.Join(s.written, name)), filepath.Join(s.mounts[0].Target, name), extensionKey, name)
+	})
 }
 
 // mountPoints returns the names in a source at which one of its containers has another mount, a config or a secret.

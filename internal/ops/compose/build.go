@@ -15,6 +15,7 @@ import (
 	"github.com/distribution/reference"
 
 	"devctl/images"
+	"devctl/internal/image/dockerfile"
 )
 
 // image finds out where the image comes from. Another service may build it.
@@ -59,7 +60,6 @@ func (l *reader) build(s types.ServiceConfig) *images.Build {
 	put(&l.builds, s.Name, b)
 	path := "services." + s.Name + ".build"
 	l.dockerfile(path, b, s.Build.Dockerfile)
-	l.noteBuild(path, b)
 	b.Args = l.buildArgs(path+".args", s.Build.Args)
 	for _, ref := range s.Build.Secrets {
 		put(&b.Secrets, cmp.Or(ref.Target, ref.Source), l.buildSecret(ref.Source))
@@ -67,17 +67,23 @@ func (l *reader) build(s types.ServiceConfig) *images.Build {
 	for name, value := range s.Build.AdditionalContexts {
 		put(&b.Contexts, name, l.buildContext(path+".additional_contexts."+name, value))
 	}
+	l.checkBuild(path, *b)
 	l.relateBuild(b, s)
 	return b
 }
 
-// noteBuild says which private files a build does not get.
-func (l *reader) noteBuild(path string, b *images.Build) {
-	names := b.Withheld()
-	l.noteWithheld(path, names, "a COPY names it")
-	if text, _ := b.Text(); !strings.Contains(text, l.envFile) { // a missing Dockerfile is reported already
-		l.warnOfStackFile(path, b.Context, names, "name it in a COPY")
+// checkBuild looks at the private files that the Dockerfile would copy, and does not name.
+func (l *reader) checkBuild(path string, b images.Build) {
+	text, _ := b.Text() // a missing Dockerfile is reported already
+	file, err := dockerfile.Parse(text, b.Target, l.architecture, b.Args, slices.Collect(maps.Keys(b.Contexts))...)
+	if b.Reads = file.Reads; err != nil { // `# syntax=` allows other languages
+		b.Reads = []string{dockerfile.Everything}
 	}
+
+	l.checkWithheld(path, b.Context, b.Withheld(), false, func(name string) string {
+		return fmt.Sprintf("if the app reads that file, name it in a COPY. Otherwise add %s to %s",
+			name, l.relative(filepath.Join(b.Context, ".dockerignore")))
+	})
 }
 
 // put adds a value to a map that may be nil.

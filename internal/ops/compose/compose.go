@@ -21,6 +21,7 @@ import (
 	"devctl/api"
 	"devctl/images"
 	"devctl/internal/base/textfile"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
@@ -69,8 +70,7 @@ func Remarks(spec *stacks.Spec, env []string) (notes, warnings []stacks.Problem)
 
 func newReader(env []string, vault *Vault) *reader {
 	return &reader{
-		shell:    types.NewMapping(env),
-		env:      types.NewMapping(env),
+		shell:    env,
 		computed: map[string]bool{},
 		literal:  map[string]bool{},
 		reported: map[stacks.Problem]bool{},
@@ -91,7 +91,7 @@ func (l *reader) load(spec *stacks.Spec) ([]Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := l.parse(spec.Stack, details); err != nil {
+	if err := l.parse(spec, details); err != nil {
 		return nil, err
 	}
 	return l.translate(spec, details)
@@ -105,28 +105,32 @@ func (l *reader) readFiles(spec *stacks.Spec) (details types.ConfigDetails, _ er
 		if project != l.scope {
 			continue
 		}
-		names = append(names, filepath.Clean(name))
-
-		content, err := textfile.HeadOf(name)
-		if err != nil {
-			l.problems = append(l.problems, spec.UnreadableComposeFile(i, err))
-			return details, l.err()
+		if names = append(names, filepath.Clean(name)); len(names) == 1 {
+			l.environment(spec, filepath.Dir(name))
 		}
+
 		path, err := filepath.Abs(name) // Compose's library resolves relative paths more than once
 		if err != nil {
 			return details, fmt.Errorf("find the Compose file of stack %q: %w", spec.Stack, err)
+		}
+		content, unwritten := l.vault.unwritten[filepath.Join(realPath(filepath.Dir(path)), filepath.Base(path))]
+		if !unwritten {
+			content, err = textfile.HeadOf(name)
+		}
+		if err != nil {
+			l.problems = append(l.problems, spec.UnreadableComposeFile(i, err))
+			return details, l.err()
 		}
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: path, Content: content})
 	}
 
 	details.WorkingDir = filepath.Dir(details.ConfigFiles[0].Filename)
-	l.environment(spec, filepath.Dir(names[0]))
 	details.Environment = l.env
 
 	for i, file := range details.ConfigFiles {
 		l.read(document{file: names[i]}, file.Content)
 	}
-	if l.envFile != stacks.DefaultEnvFile {
+	if !l.vars.IsShared() {
 		l.refuseIncludedEnv()
 	}
 	if l.withinLimits() {
@@ -145,10 +149,10 @@ func (l *reader) readFiles(spec *stacks.Spec) (details types.ConfigDetails, _ er
 type readProject func(...func(*loader.Options)) (*types.Project, error)
 
 // parse lets Compose's library merge and interpolate the files. It sets l.project.
-func (l *reader) parse(stack string, details types.ConfigDetails) error {
+func (l *reader) parse(spec *stacks.Spec, details types.ConfigDetails) error {
 	read := func(more ...func(*loader.Options)) (*types.Project, error) {
 		usual := []func(*loader.Options){
-			asWritten(stack, strings.Split(l.env["COMPOSE_PROFILES"], ",")...),
+			asWritten(spec.Stack, strings.Split(l.env["COMPOSE_PROFILES"], ",")...),
 			func(o *loader.Options) { o.Interpolate.Substitute = l.substitute },
 		}
 		return loadProject(details, append(usual, more...)...)
@@ -161,15 +165,14 @@ func (l *reader) parse(stack string, details types.ConfigDetails) error {
 	}))
 	l.treatAll(unsupported, project)
 	if err == nil {
-		l.useStackFiles(project)
+		l.useOwnFiles(spec, project)
 		l.findFallbacks(project, read)
-		l.findNeeds(project)
+		l.vars.FindNeeds(project)
 	}
 
 	// What follows from a missing value would only hide the cause.
 	before := len(l.problems)
-	l.refuseNeeds()
-	l.refuseFiles()
+	l.checkVariables()
 	if len(l.problems) > before {
 		return l.err()
 	}
@@ -180,7 +183,6 @@ func (l *reader) parse(stack string, details types.ConfigDetails) error {
 		if !l.envFilesWithinLimits() {
 			return l.err()
 		}
-		l.noteUsesOfServices()
 		l.project, err = l.references.resolve(project)
 	}
 	if err != nil {
@@ -215,6 +217,8 @@ func (l *reader) translate(spec *stacks.Spec, details types.ConfigDetails) ([]Se
 	l.checkWriters(services)
 	l.refuseAuths(services, spec)
 	l.checkShell(services)
+	l.noteWithheld()
+	l.noteDevelopment()
 	if len(l.problems) > 0 {
 		return nil, l.err()
 	}
@@ -226,14 +230,19 @@ func (l *reader) translate(spec *stacks.Spec, details types.ConfigDetails) ([]Se
 // reader collects the problems of the files of one project.
 type reader struct {
 	naming
-	stackVariables
 	withheld
 	references references
+	fallbacks  fallbacks
+
+	shell       []string // the environment of the command
+	vars        *variables.Stack
+	secretFiles map[string]bool  // the placeholders of the top-level secrets
+	development []stacks.Problem // what only suits a laptop
 
 	earlier   []Service // of other projects
 	documents []document
-	budget    textfile.Budget // of what the files expand to
-	env       types.Mapping
+	budget    textfile.Budget      // of what the files expand to
+	env       types.Mapping        // that of vars
 	portable  types.Mapping        // env without the paths of the checkout and of the user's home
 	addresses func() types.Mapping // see offerAddresses
 	project   *types.Project

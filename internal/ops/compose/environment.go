@@ -1,146 +1,274 @@
 package compose
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v3"
 
 	"devctl/api"
-	"devctl/images"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/secretfile"
 	"devctl/internal/base/textfile"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
-// stackVariables are the variables that belong to the stack, and not to this machine.
-type stackVariables struct {
-	envFile string            // the name that takes the place of .env
-	appFile string            // its absolute path next to the stack's first Compose file
-	secret  map[string]string // from `devctl secrets`
+// Package variables decides about each variable. This file tells it what the Compose files use, and reports its verdicts.
 
-	shell     types.Mapping   // of the command
-	inEnvFile types.Mapping   // also those that a secret or the shell replaces
-	used      map[string]bool // the names that the project's files mention
-	fallbacks []fallback      // those that take effect
-	traceless map[string]bool // the variables whose empty fallbacks take effect
+// Variables returns the variables of a stack that has Compose files, also if those have mistakes. Its secrets only have
+// stand-ins, so it needs no key. unwritten are Compose files that do not exist yet, by their real paths.
+func Variables(spec *stacks.Spec, env []string, unwritten map[string][]byte) variables.Projects {
+	named := *spec
+	named.SecretVariables = func() (map[string]string, error) {
+		file, err := secretfile.Read(spec.SecretsFile())
+		values := map[string]string{}
+		for name := range file.Entries {
+			values[name] = anyValue
+		}
+		return values, err
+	}
 
-	needs         []need
-	usedAsSecret  map[string]bool         // the variables that are passwords by their use
-	ownFiles      []string                // the stack's files that env_file names
-	variableFiles map[string]variableFile // by path
-
-	private     images.Private  // the files that stay on this machine
-	secretFiles map[string]bool // the placeholders of the top-level secrets
+	readers := readProjects(&named, env, &Vault{StackUnknown: true, unwritten: unwritten}).readers // without a key, no command runs
+	return variables.InOrder(lists.Map(readers, func(l *reader) *variables.Stack { return l.vars }))
 }
 
-// environment collects the variables of the project in dir. The stack's secrets come first, then the shell, and then the
-// stack's file. A remote stack refuses a shell that disagrees with its file, see checkShell.
+// environment collects the variables of the project in dir.
 func (l *reader) environment(spec *stacks.Spec, dir string) {
-	l.envFile = spec.VariablesFile()
-	l.appFile, _ = filepath.Abs(filepath.Join(filepath.Dir(spec.ComposeFiles()[0]), l.envFile)) // load has resolved paths
-	l.private = privateFiles(spec, l.vault.Exports)
-	l.env["DEVCTL_STACK"] = spec.Stack
-	l.env["DEVCTL_DOMAIN"] = spec.Domain
-	put(&l.used, "COMPOSE_PROFILES", true)
+	l.vars = variables.New(spec, l.shell, variables.Options{
+		Dir:         dir,
+		Git:         l.git,
+		Extend:      l.withAddresses,
+		OfDatabases: databaseVariables,
+		Provides:    hasDatabaseOf,
+		HowToSet:    l.vault.HowToSet,
+	})
+	l.env = l.vars.Env
+	l.vars.AddSecrets(l.readSecrets(spec))
 
-	l.ignoreExportedEnv()
-	l.readSecrets(spec)
-	maps.Copy(l.env, l.secret)
-	l.readEnvFile(filepath.Join(dir, l.envFile))
-
-	for _, file := range []variableFile{l.laptopFor(l.appFile), l.variableFile(l.appFile)} {
-		for _, e := range file.entries {
-			l.noteSecretUse(e.name, e.value)
-		}
+	before := l.env.Clone()
+	l.portable = types.Mapping{"PWD": ".", "HOME": "~"}.Merge(before)
+	file := l.vars.AddFile()
+	if file.Mistake != nil {
+		l.add(stacks.Problem{File: l.vars.Named(file.Path), Message: file.Mistake.Error()})
+		return
 	}
-}
-
-// ignoreExportedEnv removes the values of .env from the shell, into which tools such as direnv export them.
-func (l *reader) ignoreExportedEnv() {
-	for name, value := range l.laptopFor(l.appFile).values {
-		if exported, inShell := l.shell[name]; inShell && exported == value && !slices.Contains(setByDevctl, name) {
-			delete(l.shell, name)
-			delete(l.env, name)
-		}
-	}
-}
-
-// variablesIn returns the variables of a file by itself, or none if it cannot be read.
-func variablesIn(file string) types.Mapping {
-	l := newReader(nil, &Vault{})
-	l.readEnvFile(file)
-	return l.env
-}
-
-func isFile(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && !info.IsDir()
+	portable, _ := variables.Evaluate(file.Text, nil, l.withAddresses(l.portable.Resolve)) // it was read before
+	l.portable.Merge(portable)
+	l.findIndirect(file.Text, before)
 }
 
 // readSecrets decrypts the stack's secret variables. Without them, services would get their defaults.
-func (l *reader) readSecrets(spec *stacks.Spec) {
+func (l *reader) readSecrets(spec *stacks.Spec) (values map[string]string) {
 	file, err := secretfile.Read(spec.SecretsFile())
 	if err != nil {
 		l.add(stacks.Problem{File: spec.ComposeFiles()[0], Message: err.Error()})
-		return
+		return nil
 	}
 	if len(file.Entries) == 0 {
-		return
+		return nil
 	}
+
 	err = errors.New("only devctl has its key")
 	if spec.SecretVariables != nil {
-		l.secret, err = spec.SecretVariables()
+		values, err = spec.SecretVariables()
 	}
 	switch {
 	case err == nil:
 	case l.vault.partial():
-		l.secret = map[string]string{}
+		values = map[string]string{}
 		for name, entry := range file.Entries { // a new value has a new salt
-			l.secret[name] = l.standIn(name) + "-" + api.HashOf(entry.Salt)[:8]
+			values[name] = l.standIn(name) + "-" + api.HashOf(entry.Salt)[:8]
 		}
 	default:
 		l.lacks = true
 		l.add(stacks.Problem{File: file.Path, Message: "cannot be decrypted: " + err.Error()})
 	}
+	return values
 }
 
-// readEnvFile adds the variables of a file, if there is one. A folder named .env often belongs to Python.
-func (l *reader) readEnvFile(file string) {
-	l.portable = types.Mapping{"PWD": ".", "HOME": "~"}.Merge(l.env)
-	if info, err := os.Stat(file); os.IsNotExist(err) || err == nil && info.IsDir() {
+// noteUses notes the variables that a part of a Compose file uses, and which of them as passwords. A key only names
+// one if it has no value.
+func (l *reader) noteUses(n *yaml.Node) {
+	for i, child := range n.Content {
+		isKey := n.Kind == yaml.MappingNode && i%2 == 0
+		switch {
+		case child.Kind != yaml.ScalarNode:
+			l.noteUses(child)
+		case isKey && n.Content[i+1].Tag != "!!null":
+		case n.Kind == yaml.MappingNode && !isKey:
+			l.vars.NoteUses(child.Value)
+			l.vars.NoteSecretUse(n.Content[i-1].Value, child.Value)
+		default:
+			key, text, _ := strings.Cut(child.Value, "=")
+			l.vars.NoteUses(child.Value)
+			l.vars.NoteSecretUse(key, text)
+		}
+	}
+}
+
+// useOwnFiles gives the services the stack's files instead of those of a laptop, and notes what their files use.
+func (l *reader) useOwnFiles(spec *stacks.Spec, project *types.Project) {
+	for name, s := range project.Services {
+		l.vars.UseOwnFiles(&s, func(path string) bool { return l.isChosen(spec, path) })
+		project.Services[name] = s
+
+		paths := slices.Clone(s.LabelFiles)
+		for i, file := range s.EnvFiles {
+			paths = append(paths, file.Path)
+			l.checkOwnFile("services."+name+".env_file", &s.EnvFiles[i])
+		}
+		for _, path := range paths {
+			text, _ := textfile.HeadOf(path) // Compose's library reports an unreadable file
+			l.vars.NoteUses(string(text))
+		}
+
+		for _, kind := range managedKinds {
+			if hasDatabaseOf(s, kind.variable) {
+				l.vars.Provided[kind.variable] = extensionKey + "." + kind.key
+			}
+		}
+	}
+}
+
+// isChosen reports whether the stack's override file names a file.
+func (l *reader) isChosen(spec *stacks.Spec, path string) (found bool) {
+	for _, d := range l.documents {
+		if l.inSpec(d.file) && strings.Contains(filepath.Base(d.file), "."+spec.Stack+".") {
+			eachScalar(d.root, func(n *yaml.Node) { found = found || filepath.Base(n.Value) == filepath.Base(path) })
+		}
+	}
+	return found
+}
+
+// checkOwnFile reports an env_file of the stack that is missing.
+func (l *reader) checkOwnFile(path string, file *types.EnvFile) {
+	isOwn := !l.vars.IsShared() && slices.Contains(l.vars.OwnFiles(), file.Path)
+	if !isOwn || !bool(file.Required) || isFile(file.Path) || l.vault.partial() {
 		return
 	}
-	text, err := textfile.HeadOf(file)
-	before := l.env.Clone()
-	addTo := func(env types.Mapping) (types.Mapping, error) {
-		values := map[string]string{}
-		err := dotenv.ParseWithFormat(bytes.NewReader(text), file, values, l.withAddresses(env.Resolve), dotenv.DotEnv)
-		env.Merge(values)
-		return values, err
+
+	l.lacks = true
+	file.Required = false
+	l.next = l.vars.Next()
+	l.report(path, "is %s on stack %s, but that file is missing: create it, even if it stays empty, and commit it with `git add -f %[1]s`",
+		l.relative(file.Path), l.env["DEVCTL_STACK"])
+}
+
+// checkVariables reports all variables that are undecided or in the wrong place, at once.
+func (l *reader) checkVariables() {
+	before := len(l.problems)
+	l.refuseNeeds()
+	for _, p := range l.vars.Mistakes() {
+		l.refuse(p)
 	}
-	if err == nil {
-		l.inEnvFile, err = addTo(l.env)
+	if len(l.problems) > before {
+		l.next = l.vars.Next()
 	}
-	if err == nil {
-		_, err = addTo(l.portable)
+
+	if hidden := l.vars.Hidden(); len(hidden) > 0 && l.vars.IsShared() { // `docker compose` needs the lines
+		l.addNote(stacks.Problem{File: l.vars.Named(l.vars.Path), Message: "the stack's secrets replace its " + strings.Join(hidden, ", ")})
 	}
-	if err != nil {
-		l.add(stacks.Problem{File: file, Message: strings.TrimPrefix(withoutValues(err), "failed to read "+file+": ")})
-		return
+}
+
+// refuseNeeds reports the undecided variables. Offline readings only note them. So do previews, unless a laptop's file
+// shows that a value would get lost: the machine that deploys may set the others.
+func (l *reader) refuseNeeds() {
+	isLost := func(n variables.Need) bool { return n.IsOnLaptop() && n.IsSilent() }
+	refused := !l.vault.partial() || !l.vault.Offline && slices.ContainsFunc(l.vars.Needs, isLost)
+
+	var shown []variables.Need
+	for _, n := range l.vars.Needs {
+		if n.Service != "" {
+			n.Place = l.at("services."+n.Service+".env_file", "")
+		} else if n.Place.File == "" {
+			n.Place = l.firstUse(n.Name)
+		}
+		if refused || n.IsOnLaptop() || n.Demand == variables.Protected {
+			shown = append(shown, n)
+		}
+		if !refused && n.Secret && n.IsSilent() { // the others have stand-ins
+			l.vault.miss(n.Name)
+		}
 	}
-	l.noteUses(string(text))
-	l.findIndirect(text, before)
+
+	for _, p := range l.vars.Describe(shown) {
+		if refused {
+			l.add(p)
+		} else {
+			l.addNote(p)
+		}
+	}
+}
+
+// refuse adds a problem that only stops a deployment. An offline reading warns of it.
+func (l *reader) refuse(p stacks.Problem) {
+	if l.vault.Offline {
+		l.warn(p)
+	} else {
+		l.add(p)
+	}
+}
+
+// checkShell looks at each variable that the files take from the shell, which often has the values of a laptop or of
+// another stack. A remote stack only lets it fill in what the stack lacks.
+func (l *reader) checkShell(services []Service) {
+	var taken []string
+	for _, name := range l.vars.TakenFromShell() {
+		_, inFile := l.vars.File(l.vars.Path).Values[name]
+		replaced := databaseWith(name, services)
+		if inFile {
+			replaced = l.vars.FileName()
+		}
+
+		place := l.firstUse(name)
+		switch {
+		case replaced != "" && l.remote:
+			place.Message = fmt.Sprintf("%s has one value in your shell, and another in %s: run `unset %[1]s`", name, replaced)
+			if inFile {
+				place.Message += ", or remove it from the file"
+			}
+			l.add(place)
+		case replaced != "":
+			place.Message = fmt.Sprintf("%s comes from your shell, not from %s: if that is a mistake, run `unset %[1]s`", name, replaced)
+			l.warn(place)
+		default:
+			taken = append(taken, name)
+		}
+	}
+
+	if l.remote && len(taken) > 0 {
+		l.addNote(stacks.Problem{File: l.documents[0].file, Message: "takes " + strings.Join(taken, ", ") + " from your shell"})
+	}
+}
+
+// databaseWith names the database or the Redis server that provides a variable to one of the services, or returns "".
+func databaseWith(variable string, services []Service) string {
+	for _, s := range services {
+		switch key := keyFor(variable); {
+		case key == serverKey && s.Server != "":
+			return describeServer(s.Server)
+		case key == "postgres" && s.Postgres != "":
+			return "the stack's database " + s.Postgres
+		}
+	}
+	return ""
+}
+
+// firstUse returns the first place in the Compose files that uses a variable. For one in an env_file, it is the first file.
+func (l *reader) firstUse(name string) stacks.Problem {
+	return l.firstScalar(func(text string) bool { return slices.Contains(variables.Mentions(text), name) })
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir()
 }
 
 // refuseIncludedEnv reports includes for which Compose's library would read a .env file by itself.
@@ -152,7 +280,7 @@ func (l *reader) refuseIncludedEnv() {
 				continue
 			}
 			l.add(stacks.Problem{File: d.file, Line: item.Line, Column: item.Column, Path: "include", Message: fmt.Sprintf(
-				"would read %s, but the stack has %s: write {path: %s, env_file: /dev/null}", file, l.envFile, path)})
+				"would read %s, but the stack has %s: write {path: %s, env_file: /dev/null}", file, l.vars.FileName(), path)})
 		}
 	}
 }
@@ -179,81 +307,4 @@ func (d document) envFilesOf(item *yaml.Node) (files []string) {
 		files = append(files, beside)
 	}
 	return files
-}
-
-// useStackFiles replaces .env in env_file with the stack's file. A service with the app's file also gets the secrets.
-func (l *reader) useStackFiles(project *types.Project) {
-	for name, s := range project.Services {
-		for i := range s.EnvFiles {
-			file := &s.EnvFiles[i]
-			l.refuseLocalFile("services."+name+".env_file", file.Path)
-			if filepath.Base(file.Path) == stacks.DefaultEnvFile {
-				file.Path = filepath.Join(filepath.Dir(file.Path), l.envFile)
-			}
-			if filepath.Base(file.Path) == l.envFile {
-				l.checkOwnFile("services."+name+".env_file", file)
-			}
-			if file.Path != l.appFile || len(l.secret) == 0 {
-				continue
-			}
-
-			all := types.MappingWithEquals{}
-			for variable := range l.secret {
-				all[variable] = nil // as in `environment: [NAME]`
-			}
-			s.Environment = all.OverrideBy(s.Environment)
-			project.Services[name] = s
-		}
-	}
-}
-
-// checkOwnFile reports an env_file of the stack that is missing. A remote stack also needs it next to its secrets: a checkout
-// that lacks it would deploy without the plain values.
-func (l *reader) checkOwnFile(path string, file *types.EnvFile) {
-	if !l.remote && file.Path == l.appFile && len(l.secret) > 0 {
-		file.Required = false
-	}
-	if !bool(file.Required) || isFile(file.Path) || l.vault.partial() || l.envFile == stacks.DefaultEnvFile {
-		return
-	}
-
-	l.lacks = true
-	file.Required = false
-	l.next = l.howToLeaveOut()
-	l.report(path, "is %s on stack %s, but that file is missing: create it, even if it stays empty, and commit it with `git add -f %[1]s`",
-		l.relative(file.Path), l.env["DEVCTL_STACK"])
-}
-
-// ParseVariables reads a text in the format of .env. It refuses references to variables that the text does not set,
-// because a password with a dollar sign would lose a part. Its errors contain no values.
-func ParseVariables(text string) (map[string]string, error) {
-	decoded, err := readVariables(strings.NewReader(text))
-	if err != nil {
-		return nil, err
-	}
-	if _, err := measureVariables(string(decoded), types.Mapping{}.Resolve); err != nil {
-		return nil, err
-	}
-
-	var used []string
-	values, err := dotenv.UnmarshalWithLookup(string(decoded)+"\n", func(name string) (string, bool) {
-		used = append(used, name)
-		return "", false
-	})
-	if err != nil {
-		return nil, errors.New(withoutValues(err))
-	}
-	for _, name := range used {
-		if _, set := values[name]; !set {
-			return nil, fmt.Errorf("line %d must be KEY=VALUE, with single quotes around a value that has a dollar sign",
-				lineWith(string(decoded), name))
-		}
-	}
-	return values, nil
-}
-
-// lineWith returns the number of the line that starts the first entry that refers to a variable.
-func lineWith(text, name string) int {
-	first, _ := lists.Find(entriesIn(text), func(e entry) bool { return slices.Contains(e.uses, name) })
-	return first.line
 }

@@ -4,72 +4,26 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/compose-spec/compose-go/v2/template"
 	"go.yaml.in/yaml/v3"
 
 	"devctl/internal/base/textfile"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
 // Compose's library expands aliases, variables and extends without a limit, and cannot be stopped. So the reader
 // first estimates what the files expand to.
 
-// Limits far above real files.
-const (
-	maxFiles     = 1000   // in one project
-	maxDefaults  = 1000   // in one value
-	maxNesting   = 20     // of defaults
-	maxVariables = 10_000 // in one file
-)
-
-// inText matches an escaped dollar sign, a variable with the operator of its default, or a closing brace.
-var inText = regexp.MustCompile(`\$\$|\$\{?(\w+)(:?[-+?])?|\}`)
-
-// expandedSize returns at least the size of a text after its variables are replaced. A variable with a default also
-// counts the rest of its line, which the library reads again.
-func expandedSize(text string, sizeOf func(variable string) int) (int, error) {
-	size := len(text)
-	if !strings.Contains(text, "$") {
-		return size, nil
-	}
-
-	var defaults, open int
-	for _, at := range inText.FindAllStringSubmatchIndex(text, -1) {
-		rest := text[at[0]:]
-		isBraced := strings.HasPrefix(rest, "${")
-		switch {
-		case isBraced:
-			open++
-		case rest[0] == '}':
-			open = max(0, open-1)
-		}
-		if at[2] >= 0 {
-			size += sizeOf(text[at[2]:at[3]])
-		}
-		if isBraced && at[4] >= 0 {
-			line, _, _ := strings.Cut(rest, "\n")
-			size += len(line)
-			defaults++
-		}
-
-		switch {
-		case open > maxNesting:
-			return 0, fmt.Errorf("nests variables more than %d levels deep: use fewer defaults", maxNesting)
-		case defaults > maxDefaults:
-			return 0, fmt.Errorf("has more than %d variables with defaults in one value: split it", maxDefaults)
-		}
-	}
-	return size, nil
-}
+// maxFiles is the limit of one project, far above real ones.
+const maxFiles = 1000
 
 // expandPath replaces the variables in a text that names another file, so that the limits apply to that file too.
 // Compose's library reports a text that is wrong, or too long for a path.
 func (l *reader) expandPath(n *yaml.Node) {
-	if size, err := expandedSize(n.Value, func(name string) int { return len(l.env[name]) }); err != nil || size > maxPath {
+	if size, err := variables.ExpandedSize(n.Value, func(name string) int { return len(l.env[name]) }); err != nil || size > maxPath {
 		return
 	}
 	if text, err := template.SubstituteWithOptions(n.Value, l.env.Resolve, template.WithoutLogging); err == nil {
@@ -77,58 +31,14 @@ func (l *reader) expandPath(n *yaml.Node) {
 	}
 }
 
-// assignment matches a comment, or a name and its value in the format of .env.
-var assignment = regexp.MustCompile(`#.*|([\pL\pN_.\[\]-]+)[^\S\n]*[=:][^\S\n]*` +
-	`('(?s:\\.|[^'\\])*'|"(?s:\\.|[^"\\])*"|.*)`)
-
-// variableSizes are the sizes of values by their names, as expandedSize estimates them.
-type variableSizes map[string]int
-
-// measureVariables returns the sizes of the variables in a text in the format of .env, or refuses it. lookup has the
-// variables from elsewhere.
-func measureVariables(text string, lookup func(string) (string, bool)) (variableSizes, error) {
-	entries := assignment.FindAllStringSubmatchIndex(text, -1)
-	entries = slices.DeleteFunc(entries, func(at []int) bool { return at[2] < 0 }) // comments
-	if len(entries) > maxVariables {
-		return nil, fmt.Errorf("has %d variables, must be at most %d: check that it is the right file", len(entries), maxVariables)
-	}
-
-	sizes := variableSizes{}
-	sizeOf := func(name string) int {
-		value, _ := lookup(name)
-		return max(len(value), sizes[name])
-	}
-	total := 0
-	for _, at := range entries {
-		size, err := valueSize(text[at[4]:at[5]], sizeOf)
-		total += size
-		if err == nil && total > textfile.MaxSize {
-			err = fmt.Errorf("leads to more than %d MiB when variables are replaced: repeat less", textfile.MaxSize>>20)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("line %d %w", 1+strings.Count(text[:at[0]], "\n"), err)
-		}
-		sizes[text[at[2]:at[3]]] = size
-	}
-	return sizes, nil
-}
-
-// valueSize is expandedSize for a value in .env, where single quotes keep variables as they are.
-func valueSize(value string, sizeOf func(variable string) int) (int, error) {
-	if strings.HasPrefix(value, "'") {
-		return len(value), nil
-	}
-	return expandedSize(value, sizeOf)
-}
-
-// measureFile is measureVariables for a file. Compose's library reports one that cannot be read.
-func (l *reader) measureFile(file string) (variableSizes, error) {
+// measureFile is variables.Measure for a file. Compose's library reports one that cannot be read.
+func (l *reader) measureFile(file string) (variables.Sizes, error) {
 	text, _ := textfile.HeadOf(file)
 	text, err := textfile.Decode(text)
 	if errors.Is(err, textfile.ErrLarge) {
 		return nil, err
 	}
-	return measureVariables(string(text), l.env.Resolve)
+	return variables.Measure(string(text), l.env.Resolve)
 }
 
 // withinLimits reports whether the project's Compose files expand to an acceptable size. If not, it adds a problem.
@@ -144,7 +54,7 @@ func (l *reader) withinLimits() bool {
 		return false
 	}
 	l.budget.Measure = func(text string) (int, error) {
-		return expandedSize(text, func(name string) int { return max(len(l.env[name]), included[name]) })
+		return variables.ExpandedSize(text, func(name string) int { return max(len(l.env[name]), included[name]) })
 	}
 
 	for _, d := range l.documents {
@@ -158,8 +68,8 @@ func (l *reader) withinLimits() bool {
 }
 
 // includedSizes returns the sizes of the variables that Compose's library reads for included files.
-func (l *reader) includedSizes() (all variableSizes, ok bool) {
-	all = variableSizes{}
+func (l *reader) includedSizes() (all variables.Sizes, ok bool) {
+	all = variables.Sizes{}
 	for _, d := range l.documents {
 		for _, item := range valueAt(d.root, "include").Content {
 			for _, file := range d.envFilesOf(item) {

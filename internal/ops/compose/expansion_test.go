@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
@@ -105,7 +106,7 @@ func TestLimitsOfFiles(t *testing.T) {
 
 func TestLimitsOfParsedVariables(t *testing.T) {
 	t.Parallel()
-	_, err := ParseVariables(doubling("V%d=$V%d$V%[2]d\n"))
+	_, err := variables.Parse(doubling("V%d=$V%d$V%[2]d\n"))
 	if err == nil || !strings.Contains(err.Error(), "more than 2 MiB") {
 		t.Errorf("got %v", err)
 	}
@@ -114,7 +115,7 @@ func TestLimitsOfParsedVariables(t *testing.T) {
 func TestLimitsIgnoreWhatDoesNotExpand(t *testing.T) {
 	t.Parallel()
 	text := doubling("V%d='$V%d$V%[2]d'\n") + doubling("# V%d=$V%d$V%[2]d\n") + doubling("V%d=$$V%d$$V%[2]d\n")
-	if _, err := ParseVariables(text); err != nil {
+	if _, err := variables.Parse(text); err != nil {
 		t.Error(err)
 	}
 }

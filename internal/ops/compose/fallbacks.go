@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/internal/base/lists"
+	"devctl/internal/ops/variables"
 )
 
 // fallback is the text in ${NAME:-text}, while the variable has no value.
@@ -21,37 +22,43 @@ type fallback struct {
 	ofSecret       bool   // it is inside the fallback of a secret
 }
 
+// fallbacks are those that take effect.
+type fallbacks struct {
+	all       []fallback
+	traceless map[string]bool // the variables with empty ones
+}
+
 // noteFallback notes a fallback that takes effect. Without a text of its own, it leaves no trace in the project.
 func (l *reader) noteFallback(f fallback) {
 	text := strings.ReplaceAll(f.text, "$$", "")
 	switch {
 	case strings.TrimSpace(text) == "" || strings.Contains(text, "$"):
-		put(&l.traceless, f.variable, true)
-	case !slices.Contains(l.fallbacks, f):
-		l.fallbacks = append(l.fallbacks, f)
+		put(&l.fallbacks.traceless, f.variable, true)
+	case !slices.Contains(l.fallbacks.all, f):
+		l.fallbacks.all = append(l.fallbacks.all, f)
 	}
 }
 
 // findFallbacks keeps the fallbacks for development out of a remote stack. They are those of secrets, and of the variables
 // that .env sets. It leaves out those that a later file replaces, or whose service is off.
 func (l *reader) findFallbacks(project *types.Project, read readProject) {
-	if !l.remote || len(l.fallbacks)+len(l.traceless) == 0 {
+	if !l.remote || len(l.fallbacks.all)+len(l.fallbacks.traceless) == 0 {
 		return
 	}
 
 	texts := textsOf(project)
-	for _, f := range l.fallbacks {
+	for _, f := range l.fallbacks.all {
 		switch {
 		case !f.reaches(texts):
-		case l.isSecretFallback(f):
-			l.need(need{name: f.variable, demand: protected})
-		case l.loses(f.variable):
-			l.need(need{name: f.variable})
+		case f.ofSecret, l.vars.LooksSecret(f.variable, f.text):
+			l.vars.Need(variables.Need{Name: f.variable, Demand: variables.Protected})
+		case l.vars.Loses(f.variable):
+			l.vars.Need(variables.Need{Name: f.variable})
 		}
 	}
 
-	for _, name := range l.reaching(lists.Filter(slices.Sorted(maps.Keys(l.traceless)), l.loses), read) {
-		l.need(need{name: name})
+	for _, name := range l.reaching(lists.Filter(slices.Sorted(maps.Keys(l.fallbacks.traceless)), l.vars.Loses), read) {
+		l.vars.Need(variables.Need{Name: name})
 	}
 }
 
@@ -89,7 +96,7 @@ func (f fallback) reaches(texts string) bool {
 		}
 	}
 	inWord := regexp.MustCompile(`\w*` + regexp.QuoteMeta(longest) + `\w*`)
-	return slices.ContainsFunc(inWord.FindAllString(f.result, -1), func(word string) bool { return word != "" && hasWord(texts, word) })
+	return slices.ContainsFunc(inWord.FindAllString(f.result, -1), func(word string) bool { return word != "" && variables.HasWord(texts, word) })
 }
 
 // textsOf returns all values of a project, after Compose has merged its files.
@@ -99,9 +106,4 @@ func textsOf(p *types.Project) string {
 	var texts []string
 	eachScalar(&root, func(n *yaml.Node) { texts = append(texts, n.Value) })
 	return strings.Join(texts, "\n")
-}
-
-// isSecretFallback reports whether a fallback is a password, as its variable says, or the one that a service gets it in.
-func (l *reader) isSecretFallback(f fallback) bool {
-	return f.ofSecret || l.isPassword(f.variable, f.text)
 }

@@ -31,8 +31,9 @@ func addressSuffix(service string) string {
 // them, and only if a file asks.
 func (l *reader) offerAddresses(spec *stacks.Spec, env []string) {
 	l.addresses = sync.OnceValue(func() types.Mapping {
-		first := newReader(env, &Vault{Offline: true, StackUnknown: true})
+		first := newReader(env, &Vault{Offline: true, StackUnknown: true, unwritten: l.vault.unwritten})
 		first.scope = l.scope
+		first.git = l.git
 		if _, _ = first.load(spec); first.project == nil { // l reports the mistakes
 			return nil
 		}

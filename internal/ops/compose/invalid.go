@@ -10,21 +10,16 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v3"
 
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
 // complaint matches errors of Compose's own library that name a key or a service.
 var complaint = regexp.MustCompile(`^(?:((?:services|secrets|configs|volumes|networks)\.\S+?):? |service "([^"]+)" )(.*)$`)
 
-// quoting matches the part of a syntax error that repeats a line of a file with variables.
-var quoting = regexp.MustCompile(`(?s)(unterminated quoted value|in variable name|(?:failed to read .*)Invalid template).*`)
-
-// withoutValues returns the text of an error of Compose's own library. It leaves out what may be a secret.
-func withoutValues(err error) string { return quoting.ReplaceAllString(err.Error(), "$1") }
-
-// messageOf is withoutValues for an error about a Compose file. It leaves out what says nothing.
+// messageOf is variables.WithoutValues for an error about a Compose file. It leaves out what says nothing.
 func messageOf(err error) string {
-	message := strings.TrimSuffix(withoutValues(err), ": invalid compose project")
+	message := strings.TrimSuffix(variables.WithoutValues(err), ": invalid compose project")
 	if _, rest, found := strings.Cut(message, ": "); found && strings.HasPrefix(message, "validating ") { // and the file
 		message = rest
 	}

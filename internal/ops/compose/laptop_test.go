@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"devctl/internal/image/bindmounts"
+	"devctl/internal/ops/drafts"
 	"devctl/stacks"
 )
 
@@ -82,7 +83,7 @@ func TestProductionRefusesOtherLaptopValues(t *testing.T) {
 		"environment: {MYSQL_ROOT_PASSWORD: '${DB:-root}'}":                "the secret DB",
 		"environment: {DB: '${DATABASE_URL}'}, x-devctl: {postgres: shop}": "DATABASE_URL has one value in your shell, and another in the stack's database shop",
 		"volumes: ['./.env:/app/.env:ro']":                                 "has the .env of this machine",
-		"env_file: [.env, {path: .env.local, required: false}]":            "has the .env.local of this machine",
+		"env_file: [.env, {path: .env.local, required: false}]":            "these variables are in .env.local, but not set for stack prod: A",
 		"volumes: ['./.env.local:/app/.env:ro']":                           "has the .env.local of this machine",
 	} {
 		_, err := Load(production(t, service, map[string]string{".env.prod": "", ".env.local": "A=1"}), []string{"DATABASE_URL=postgres://laptop"}, &Vault{})
@@ -94,7 +95,7 @@ func TestFallbacksThatProductionDoesNotUse(t *testing.T) {
 	t.Parallel()
 	spec := production(t, "environment: {A: '${SECRET:-insecure}'}}, tool: {image: tool, profiles: [dev], command: '${TOKEN:-we}', entrypoint: '${DB:-web://a:b@laptop}'",
 		map[string]string{".env.prod": ""})
-	if got := SurveyVariables(spec, nil).All; len(got) != 1 || got[0].Name != "SECRET" {
+	if got := SurveyVariables(&drafts.Draft{Spec: spec}).All; len(got) != 1 || got[0].Name != "SECRET" {
 		t.Errorf("`stack init` asks for %v, want SECRET", got)
 	}
 }

@@ -1,12 +1,10 @@
 package compose
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,6 +13,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/api/secretref"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
@@ -23,6 +22,8 @@ const (
 	standInPrefix = "unknown-value-of-"
 	// envFilePrefix starts the variable that replaces those of a missing env_file.
 	envFilePrefix = "UNKNOWN_FILE_"
+	// anyValue is valid as a port, a number, a tag and a name.
+	anyValue = "1"
 )
 
 var separators = regexp.MustCompile(`[^A-Za-z0-9]+`)
@@ -45,28 +46,24 @@ func (l *reader) standIn(name string) string {
 }
 
 // relative returns a path as the project's first Compose file would name it.
-func (l *reader) relative(path string) string {
-	folder, _ := filepath.Abs(filepath.Dir(l.documents[0].file))
-	name, _ := filepath.Rel(folder, path)
-	return cmp.Or(name, path)
-}
+func (l *reader) relative(path string) string { return l.vars.Relative(path) }
 
 // required matches a variable that must be set.
 var required = regexp.MustCompile(`^\$\{(\w+):?\?`)
 
 // isMissing reports whether the variable at the start of a text needs a value, and has none. CI sets the secrets that it
 // withholds to an empty text. On a local stack, a plain variable counts as empty.
-func (l *reader) isMissing(text string, lookup func(string) (string, bool)) (demand, bool) {
+func (l *reader) isMissing(text string, lookup func(string) (string, bool)) (variables.Demand, bool) {
 	if match := required.FindStringSubmatch(text); match != nil {
 		value, set := lookup(match[1])
-		return mandatory, !set || value == "" && strings.HasSuffix(match[0], ":?")
+		return variables.Mandatory, !set || value == "" && strings.HasSuffix(match[0], ":?")
 	}
 	if match := plain.FindStringSubmatch(text); match != nil && l.remote {
 		name := match[1] + match[2]
 		_, set := lookup(name)
-		return expected, !set && !l.leavesOut(name)
+		return variables.Expected, !set && !l.vars.LeavesOut(name)
 	}
-	return optional, false
+	return variables.Optional, false
 }
 
 // replacementFor returns the value with which the files are read without a variable. If that is refused, the reading only
@@ -77,11 +74,10 @@ func (l *reader) replacementFor(name string) string {
 	}
 
 	l.lacks = true
-	laptop := l.laptopFor(l.appFile)
-	if e, found := laptop.entries[name]; found && !e.bare && !l.isSecretEntry(name, e) {
-		return laptop.values[name]
+	if value, found := l.vars.LaptopValue(name); found {
+		return value
 	}
-	return "1" // it is valid as a port, a number, a tag and a name
+	return anyValue
 }
 
 // replaceMissingEnvFiles gives services one variable instead of each env_file that this machine lacks.
@@ -91,16 +87,16 @@ func (l *reader) replaceMissingEnvFiles(project *types.Project) {
 	}
 	for name, s := range project.Services {
 		var present []types.EnvFile
-		variables := types.MappingWithEquals{}
+		standIns := types.MappingWithEquals{}
 		for _, file := range s.EnvFiles {
 			if _, err := os.Stat(file.Path); !errors.Is(err, fs.ErrNotExist) || !bool(file.Required) {
 				present = append(present, file)
 				continue
 			}
 			path := l.relative(file.Path)
-			variables[envFilePrefix+strings.Trim(separators.ReplaceAllString(path, "_"), "_")] = new(l.standIn(path))
+			standIns[envFilePrefix+strings.Trim(separators.ReplaceAllString(path, "_"), "_")] = new(l.standIn(path))
 		}
-		s.EnvFiles, s.Environment = present, variables.OverrideBy(s.Environment)
+		s.EnvFiles, s.Environment = present, standIns.OverrideBy(s.Environment)
 		project.Services[name] = s
 	}
 }

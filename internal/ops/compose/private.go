@@ -1,8 +1,10 @@
 package compose
 
 import (
+	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -10,11 +12,9 @@ import (
 
 	"devctl/images"
 	"devctl/internal/base/gitrepo"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
-
-// localFile overrides .env on one machine.
-const localFile = ".env.local"
 
 // envNames matches files with variables. Frameworks read them from the folder of the app, also in production.
 const envNames = stacks.DefaultEnvFile + "*"
@@ -27,25 +27,22 @@ func isLaptop(spec *stacks.Spec) bool {
 	return !spec.Facts().Remote && spec.VariablesFile() == stacks.DefaultEnvFile
 }
 
-// privateFiles returns what stays on this machine, whatever the Compose files say.
-func privateFiles(spec *stacks.Spec, exports []string) images.Private {
-	private := images.Private{Paths: exports, Litter: litter}
-	if !isLaptop(spec) {
-		private.Names = []string{envNames}
-	}
-	return private
-}
-
-// withheld is what the builds and mounts of a project leave out, in addition to reader.private.
+// withheld is what the builds and mounts of a project leave out.
 type withheld struct {
-	git     *gitrepo.Files // shared by all projects
-	mounted images.Private // what mounts leave out
+	git       *gitrepo.Files  // shared by all projects
+	private   images.Private  // the files that stay on this machine
+	mounted   images.Private  // what mounts leave out
+	forStacks []string        // the private files whose variables reach services in another way
+	announced map[string]bool // the private files that a message names, and whether that is the common note
 }
 
 // findPrivate adds the files that are secret by their use. They are the same for all stacks, so that one commit gives
 // one image, and production can take that of staging.
 func (l *reader) findPrivate(spec *stacks.Spec) {
-	l.private.Git = l.git
+	l.private = images.Private{Paths: l.vault.Exports, Litter: litter, Git: l.git}
+	if !isLaptop(spec) {
+		l.private.Names = []string{envNames}
+	}
 	if !l.takesFiles() {
 		return
 	}
@@ -63,13 +60,14 @@ func (l *reader) findPrivate(spec *stacks.Spec) {
 	}
 
 	// Whether .env is private depends on Git. A template has no secrets.
-	variables := slices.DeleteFunc(all.envFiles, func(file string) bool {
+	envFiles := slices.DeleteFunc(all.envFiles, func(file string) bool {
 		return filepath.Base(file) == stacks.DefaultEnvFile || images.IsTemplate(file)
 	})
-	l.private.Paths = slices.Concat(l.private.Paths, realPaths(slices.Concat(all.secrets, variables, l.linkedEnvFiles())))
+	l.forStacks = realPaths(envFiles)
+	l.private.Paths = slices.Concat(l.private.Paths, realPaths(slices.Concat(all.secrets, envFiles, l.linkedEnvFiles())))
 
 	if !isLaptop(spec) {
-		all.own = append(all.own, l.appFile)
+		all.own = append(all.own, l.vars.Path)
 	}
 	l.mounted = l.private
 	l.mounted.Paths = slices.Concat(l.private.Paths, realPaths(all.own))
@@ -88,7 +86,7 @@ func (l *reader) takesFiles() bool {
 
 // linkedEnvFiles returns the private files with variables next to the app. Some are links to files with any name.
 func (l *reader) linkedEnvFiles() (files []string) {
-	folder := realPath(filepath.Dir(l.appFile))
+	folder := realPath(filepath.Dir(l.vars.Path))
 	for _, name := range l.private.In(folder) {
 		file := filepath.Join(folder, name)
 		if target := realPath(file); target != file && l.private.HasName(name) && !l.tracks(target) {
@@ -126,47 +124,62 @@ func realPaths(files []string) (paths []string) {
 	return slices.Compact(paths)
 }
 
-// unusedVariables returns the variables of the stack's file that only a program which reads that file would get.
-func (l *reader) unusedVariables() []string {
-	for _, s := range l.written {
-		if slices.ContainsFunc(s.EnvFiles, func(file types.EnvFile) bool { return file.Path == l.appFile }) {
-			return nil
+// forDevelopment matches the names of files with variables that no server needs.
+var forDevelopment = regexp.MustCompile(`^\.envrc$|[._-](local|dev|development|test|testing|example|sample|template|dist)$`)
+
+// checkWithheld looks at the private files that a build or a mount does not get. names are in folder. A remote stack
+// refuses those that the app may read there, until the user has decided: remedy says how.
+func (l *reader) checkWithheld(key, folder string, names []string, isMount bool, remedy func(name string) string) {
+	for _, name := range names {
+		path := filepath.Join(realPath(folder), name)
+		_, isAnnounced := l.announced[path]
+		switch {
+		case path == realPath(l.vars.Path) && len(l.vars.Unused()) > 0: // Vite and Symfony read such names
+			l.warn(l.at(key, fmt.Sprintf("leaves out %s, and no service gets its %s: %s", name, strings.Join(l.vars.Unused(), ", "), remedy(name))))
+		case slices.Contains(l.forStacks, path), l.vars.Replaces(path):
+		case l.remote && l.mayBeRead(path, isMount):
+			if !isAnnounced || l.announced[path] {
+				l.refuse(l.at(key, fmt.Sprintf("leaves out %s, which may have secrets: %s", name, remedy(name))))
+			}
+			put(&l.announced, path, false)
+		case !isAnnounced:
+			put(&l.announced, path, true)
 		}
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.inEnvFile)), func(name string) bool {
-		return l.uses(name) || strings.HasPrefix(name, "COMPOSE_")
-	})
 }
 
-// noteWithheld says which private files the key at path does not get. how says what would take them along.
-func (l *reader) noteWithheld(path string, names []string, how string) {
+// mayBeRead reports whether a service may expect a private file at its place. That is a secret in a mounted folder, or
+// a file with variables that nothing names. The project's .env is not: a stack decides its variables.
+func (l *reader) mayBeRead(path string, isMount bool) bool {
+	if slices.Contains(l.private.Paths, path) {
+		isThisFile := func(secret types.SecretConfig) bool { return realPath(secret.File) == path }
+		return isMount && slices.ContainsFunc(slices.Collect(maps.Values(l.project.Secrets)), isThisFile)
+	}
+	return !forDevelopment.MatchString(filepath.Base(path)) && path != filepath.Join(realPath(filepath.Dir(l.vars.Path)), stacks.DefaultEnvFile)
+}
+
+// noteWithheld names the other private files, once for all services.
+func (l *reader) noteWithheld() {
+	var names []string
+	for _, path := range slices.Sorted(maps.Keys(l.announced)) {
+		if name, _ := filepath.Rel(realPath(filepath.Dir(l.vars.Path)), path); l.announced[path] { // both are absolute
+			names = append(names, name)
+		}
+	}
 	if len(names) > 0 {
-		l.note(path, "this machine keeps %s, unless %s", strings.Join(names, ", "), how)
+		message := "images and mounts do not get " + strings.Join(names, ", ") + ", which may have secrets or data"
+		l.addNote(stacks.Problem{File: l.documents[0].file, Message: message})
 	}
 }
 
-// warnOfStackFile warns if a folder loses the stack's file with variables, although the app seems to read it. Vite and
-// Symfony use such names. withheld are names in the folder, and remedy takes the file along.
-func (l *reader) warnOfStackFile(path, folder string, withheld []string, remedy string) {
-	name, _ := within(realPath(folder), realPath(l.appFile))
-	if unused := l.unusedVariables(); slices.Contains(withheld, name) && len(unused) > 0 {
-		l.warn(l.at(path, "leaves out "+name+", and no service gets its "+strings.Join(unused, ", ")+
-			": if the app reads that file, "+remedy))
-	}
-}
-
-// refuseLaptopFile reports a key that would give the .env of this machine to a remote stack, which has its own file.
+// refuseLaptopFile reports a key that would give the .env or the .env.local of this machine to a remote stack.
 func (l *reader) refuseLaptopFile(path, file string) {
-	l.refuseLocalFile(path, file)
-	if l.remote && l.envFile != stacks.DefaultEnvFile && filepath.Clean(file) == filepath.Join(filepath.Dir(l.appFile), stacks.DefaultEnvFile) {
-		l.report(path, "has the .env of this machine, but the stack has %s: use that file, or write env_file: .env for its variables and secrets", l.envFile)
-	}
-}
-
-// refuseLocalFile reports a key that would give the overrides of this machine to a remote stack.
-func (l *reader) refuseLocalFile(path, file string) {
-	if l.remote && filepath.Base(file) == localFile && l.envFile != localFile && isFile(file) {
+	own := l.vars.FileName()
+	switch {
+	case l.remote && filepath.Base(file) == variables.LocalFile && own != variables.LocalFile && isFile(file):
 		l.report(path, "has the %s of this machine: leave it out with !override in compose.%s.yaml, and put the stack's values into %s",
-			localFile, l.env["DEVCTL_STACK"], l.envFile)
+			variables.LocalFile, l.env["DEVCTL_STACK"], own)
+	case filepath.Clean(file) == l.vars.Laptop().Path:
+		l.report(path, "has the .env of this machine, but the stack has %s: use that file, or write env_file: .env for its variables and secrets", own)
 	}
 }

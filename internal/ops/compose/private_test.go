@@ -289,3 +289,61 @@ func TestGitIsAskedOncePerRepository(t *testing.T) {
 		t.Errorf("it repeats: %s", repeated)
 	}
 }
+
+func TestWithheldFilesAreDecided(t *testing.T) {
+	t.Parallel()
+	const (
+		build  = "build: ."
+		mount  = "secrets: [key], volumes: ['./keys:/keys:ro'"
+		ofVite = "leaves out web/.env.production, which may have secrets: if the app reads that file, name it in a COPY"
+	)
+	for name, tc := range map[string]struct{ keys, script, refusal string }{
+		"variables that nothing names": {keys: build, refusal: ofVite},
+		"a COPY names them":            {keys: build, script: "echo 'COPY web/.env.production /' >>Dockerfile"},
+		".dockerignore names them":     {keys: build, script: "echo web/.env.production >.dockerignore"},
+		"the build does not read them": {keys: build, script: "printf 'FROM scratch\\nCOPY keys /' >Dockerfile"},
+		"Git tracks them":              {keys: build, script: "git add -f web/.env.production"},
+		"a secret in a mount":          {keys: mount + "]", refusal: "add the mount ./keys/key:/keys/key:ro"},
+		"it has its own mount":         {keys: mount + ", './keys/key:/keys/key:ro']"},
+		"the mount excludes it": {
+			keys: "secrets: [key], volumes: [{type: bind, source: ./keys, target: /keys, read_only: true, x-devctl: {exclude: [key]}}]",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := shop{t, realPath(t.TempDir())}
+			s.sh(`mkdir -p web/node_modules keys; git init -q; printf '.env*\nnode_modules' >.gitignore
+				touch web/app.js keys/public; printf 'FROM scratch\nCOPY . .\n' >Dockerfile
+				echo A=1 | tee web/.env.production web/.env.development web/node_modules/.env >keys/key
+				echo "{services: {a: &app {image: web, ` + tc.keys + `}, b: *app}, secrets: {key: {file: keys/key}}}" >compose.yaml
+				` + tc.script)
+			spec := stacks.Running("prod", []string{filepath.Join(s.dir, "compose.yaml")})
+			spec.Provider, spec.EnvFile = stacks.ProviderServers, ""
+
+			_, err := Load(spec, nil, &Vault{})
+
+			if tc.refusal == "" && err != nil {
+				t.Fatal(err)
+			}
+			if tc.refusal != "" {
+				wantRefusal(t, err, tc.refusal)
+				if n := strings.Count(err.Error(), "leaves out"); n != 1 {
+					t.Errorf("it has %d refusals, want one:\n%v", n, err)
+				}
+			}
+		})
+	}
+}
+
+func TestOneNoteNamesWithheldFiles(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.sh(`echo 'services: {worker: {build: ., env_file: .env}}' >compose.prod.yaml`)
+
+	notes, _ := Remarks(s.spec("prod"), nil)
+
+	text := fmt.Sprint(notes)
+	if strings.Count(text, ".env.development") != 1 || strings.Contains(text, ".env.prod") || strings.Contains(text, "secrets.env") {
+		t.Errorf("want one note, without the files whose variables the services get: %s", text)
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"devctl/internal/base/lists"
 	"devctl/internal/base/textfile"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
@@ -84,8 +85,7 @@ func (l *reader) read(d document, content []byte) {
 
 	l.checkKeys(d.file, d.root)
 	eachScalar(d.root, func(n *yaml.Node) { l.literal[strings.ReplaceAll(n.Value, "$$", "$")] = true })
-	l.noteUsesInFile(d.root)
-	l.noteSecretUses(d.root)
+	l.noteUses(d.root)
 
 	for _, item := range valueAt(d.root, "include").Content {
 		eachScalar(item, l.expandPath)
@@ -113,10 +113,10 @@ func (l *reader) follow(d document) {
 }
 
 // unset notes a variable in a text. On a cloud it is a mistake: a colleague without the .env file would deploy empty passwords.
-func (l *reader) unset(text, name string, d demand) {
+func (l *reader) unset(text, name string, d variables.Demand) {
 	place := l.firstScalar(func(written string) bool { return written == text })
 	if l.remote {
-		l.need(need{name: name, demand: d, place: place, hint: l.references.hint(text, name)})
+		l.vars.Need(variables.Need{Name: name, Demand: d, Place: place, Hint: l.references.hint(text, name)})
 		return
 	}
 
@@ -149,7 +149,7 @@ func (l *reader) add(p stacks.Problem) {
 
 // absent notes a key that takes its value from a variable that is not set.
 func (l *reader) absent(path string) {
-	if name := path[strings.LastIndex(path, ".")+1:]; !l.leavesOut(name) && !l.loses(name) {
+	if name := path[strings.LastIndex(path, ".")+1:]; !l.vars.LeavesOut(name) && !l.vars.Loses(name) {
 		l.note(path, "is left out, because the variable is not set on this machine")
 	}
 }

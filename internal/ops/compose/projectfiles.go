@@ -8,10 +8,12 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/template"
+	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v3"
 
 	"devctl/images"
 	"devctl/internal/base/textfile"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
@@ -159,10 +161,7 @@ func (c composeScan) read(file, folder string) {
 	}
 	for _, service := range valuesOf(valueAt(top, "services")) {
 		for _, file := range c.paths(folder, valueAt(service, "env_file")) {
-			if filepath.Base(file) == stacks.DefaultEnvFile { // as in useStackFiles
-				file = filepath.Join(filepath.Dir(file), c.stack.VariablesFile())
-			}
-			c.envFiles = append(c.envFiles, file)
+			c.envFiles = append(c.envFiles, file, variables.OwnFileFor(c.stack, file))
 		}
 		for _, base := range c.paths(folder, valueAt(service, "extends", "file")) {
 			c.read(base, filepath.Dir(base))
@@ -211,9 +210,8 @@ func (c composeScan) substitute(folder, path string) string {
 	if !strings.Contains(path, "$") {
 		return path
 	}
-	variables := variablesIn(filepath.Join(folder, c.stack.VariablesFile()))
-	variables["DEVCTL_STACK"] = c.stack.Stack
-	variables["PWD"] = realPath(folder)
-	path, _ = template.SubstituteWithOptions(path, variables.Resolve, template.WithoutLogging)
+	known := types.Mapping{"DEVCTL_STACK": c.stack.Stack, "PWD": realPath(folder)}
+	known.Merge(variables.ReadFile(filepath.Join(folder, c.stack.VariablesFile()), known.Resolve).Values)
+	path, _ = template.SubstituteWithOptions(path, known.Resolve, template.WithoutLogging)
 	return path
 }

@@ -15,6 +15,9 @@ const serverKey = "redis"
 // serverVariables are those that this key provides.
 var serverVariables = redishost.Offered
 
+// managedServer replaces the official image.
+var managedServer = managedKind{image: "redis", key: serverKey, variable: redishost.URLVariable, schemes: []string{"redis"}}
+
 // serverExtension is the part of an extension that names a Redis server.
 type serverExtension struct {
 	Server *serverSetting `json:"redis"`
@@ -61,6 +64,3 @@ func (l *reader) server(path string, s types.ServiceConfig, wanted serverSetting
 }
 
 func describeServer(name string) string { return "the stack's Redis server " + name }
-
-// engineWord is in the names of settings. It only ends as the word for a key does.
-const engineWord = "VALKEY"

@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"regexp"
@@ -15,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"devctl/internal/kinds/postgres/postgreshost"
+	"devctl/stacks"
 )
 
 // references are the uses of the variables of databases, such as ${DATABASE_URL}. Only the controllers know their
@@ -117,15 +117,14 @@ func (r *references) lostIn(text, variable string) string {
 }
 
 // findIndirect reads the stack's .env file again, with marks. before are the variables that come before the file.
-func (l *reader) findIndirect(text []byte, before types.Mapping) {
+func (l *reader) findIndirect(text string, before types.Mapping) {
 	withMarks := before.Clone()
 	for _, variable := range databaseVariables {
 		if _, set := l.env[variable]; !set {
 			withMarks[variable] = mark(0, variable)
 		}
 	}
-	values := map[string]string{}
-	_ = dotenv.ParseWithFormat(bytes.NewReader(text), "", values, l.withAddresses(withMarks.Resolve), dotenv.DotEnv) // it was read before
+	values, _ := parseDotEnv(text, nil, l.withAddresses(withMarks.Resolve)) // it was read before
 	maps.DeleteFunc(values, func(name, value string) bool {
 		_, replaced := before[name]
 		return replaced || !markPattern.MatchString(value) || markPattern.ReplaceAllString(value, "") != l.env[name]
@@ -293,9 +292,25 @@ func (l *reader) withReferences(service, name, value string) string {
 	return out.String()
 }
 
-// refuseOwnURL reports a service that replaces the URL of its database. It may extend it.
+// refuseOwnURL reports a service that replaces the URL of its database. It may extend it. A source that several services
+// share is reported once.
 func (l *reader) refuseOwnURL(path string, s types.ServiceConfig, variable string) {
-	if value, own := s.Environment[variable]; own && (value == nil || !markPattern.MatchString(*value)) {
-		l.report(path, "sets %s, which the service's environment has too: remove one of the two", variable)
+	if value, own := s.Environment[variable]; !own || value != nil && markPattern.MatchString(*value) {
+		return
 	}
+
+	conflict := fmt.Sprintf("has %s, which %s.%s provides too: ", variable, extensionKey, keyFor(variable))
+	value, inEnvironment := l.written[s.Name].Environment[variable]
+	if inEnvironment && value == nil && l.vars.HasSecret(variable) {
+		l.add(stacks.Problem{File: l.vars.SecretsFile(), Message: conflict + "run " + l.vars.Command("config unset", variable)})
+		return
+	}
+
+	for _, file := range slices.Backward(l.written[s.Name].EnvFiles) {
+		if e, found := l.vars.File(file.Path).Entries[variable]; found && !inEnvironment {
+			l.add(stacks.Problem{File: l.vars.Named(file.Path), Line: e.Line, Message: conflict + "remove this line"})
+			return
+		}
+	}
+	l.report(path, "sets %s, which the service's environment has too: remove one of the two", variable)
 }

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"devctl/api"
 	"devctl/internal/api/secretref"
 	"devctl/internal/api/secrettext"
 	"devctl/internal/base/lists"
 	"devctl/internal/base/redact"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
@@ -22,12 +22,12 @@ import (
 func (l *reader) secretValues() map[string]string {
 	values := map[string]string{}
 	for name, value := range l.env {
-		used, password := l.uses(name), redact.LikePassword(value)
-		switch source := l.sourceOf(name); {
+		used, password := l.vars.Uses(name), redact.LikePassword(value)
+		switch source := l.vars.SourceOf(name); {
 		case strings.Contains(value, standInPrefix):
-		case source == fromSecrets && (used || password): // a mounted file may contain it too
+		case source == variables.FromSecrets && (used || password): // a mounted file may contain it too
 			values[name] = value
-		case (source == fromShell || source == fromDefaultFile) && used && password:
+		case (source == variables.FromShell || source == variables.FromSharedFile) && used && password:
 			values[name] = value
 		}
 	}
@@ -68,20 +68,19 @@ func (l *reader) markSecrets(services []Service) {
 // secretPlaceholders returns the placeholders of a service that are known to stand for secrets, sorted. Its node masks their
 // values however short they are, and a rollback keeps them.
 func (l *reader) secretPlaceholders(s api.Service) (placeholders []string) {
-	stackSecrets := redact.Of(slices.Collect(maps.Values(l.secret))...)
+	stackSecrets := redact.Of(slices.Collect(maps.Values(l.vars.Secrets))...)
 	add := func(text string, known bool) {
 		for _, name := range secretref.Names(text) {
 			value := l.vault.Values[name]
-			if known || urlWithPassword.MatchString(value) || len(stackSecrets.Find(value)) > 0 {
+			if known || variables.HasURLWithPassword(value) || len(stackSecrets.Find(value)) > 0 {
 				placeholders = append(placeholders, secretref.Of(name))
 			}
 		}
 	}
 
-	for _, variables := range []map[string]string{s.Environment, s.Process.Texts} {
-		for name, text := range variables {
-			_, isSecret := l.secret[name]
-			add(text, isSecret || namesSecret(name))
+	for _, texts := range []map[string]string{s.Environment, s.Process.Texts} {
+		for name, text := range texts {
+			add(text, l.vars.HasSecret(name) || variables.NamesSecret(name) && !l.vars.IsMarkedPlain(name))
 		}
 	}
 	for _, file := range s.Files {
@@ -95,7 +94,7 @@ func (l *reader) secretPlaceholders(s api.Service) (placeholders []string) {
 // files have it too. A hostname or an image from the shell is public as well.
 func (l *reader) isSecret(text string, s api.Service) bool {
 	for literal := range l.literal {
-		if hasWord(literal, text) {
+		if variables.HasWord(literal, text) {
 			return false
 		}
 	}
@@ -126,37 +125,21 @@ func isName(text string, s api.Service) bool {
 
 // secretVariablesIn returns the names of the stack's secret variables that a text has a part of, sorted.
 func (l *reader) secretVariablesIn(text string) []string {
-	return lists.Filter(slices.Sorted(maps.Keys(l.secret)), func(name string) bool {
-		return len(maskOf(l.secret[name]).Find(text)) > 0
+	return lists.Filter(slices.Sorted(maps.Keys(l.vars.Secrets)), func(name string) bool {
+		return len(maskOf(l.vars.Secrets[name]).Find(text)) > 0
 	})
-}
-
-// hasWord reports whether a text contains a part that no letter or digit continues.
-func hasWord(text, part string) bool {
-	continues := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
-	for offset := 0; ; offset++ {
-		at := strings.Index(text[offset:], part)
-		if at < 0 {
-			return false
-		}
-		offset += at
-		before, after := text[:offset], text[offset+len(part):]
-		if strings.TrimRightFunc(before, continues) == before && strings.TrimLeftFunc(after, continues) == after {
-			return true
-		}
-	}
 }
 
 // warnOfNames warns of secret variables that name something. Commands and visitors need such a name, so it cannot be hidden.
 func (l *reader) warnOfNames(s api.Service, secrets []string) {
 	const text = "has the secret variable %s in a hostname, a port, a schedule, or the name of an image, a volume or a database. " +
-		"`devctl status` shows these: move the variable to %s"
+		"`devctl status` shows these: run %s"
 	for _, secret := range secrets {
 		if !isName(secret, s) {
 			continue
 		}
 		for _, variable := range l.secretVariablesIn(secret) {
-			l.warn(l.at("services."+s.Name, fmt.Sprintf(text, variable, l.envFile)))
+			l.warn(l.at("services."+s.Name, fmt.Sprintf(text, variable, l.vars.Command("config set --plain", variable))))
 		}
 	}
 }
@@ -164,7 +147,7 @@ func (l *reader) warnOfNames(s api.Service, secrets []string) {
 // maskMessages removes the secret variables from what the reader reports. The vault then masks later messages, such as those of a build.
 func (l *reader) maskMessages(err error) error {
 	for name, value := range l.secretValues() {
-		if l.sourceOf(name) != fromSecrets || redact.IsWord(value) && len(value) < shortWord {
+		if l.vars.SourceOf(name) != variables.FromSecrets || redact.IsWord(value) && len(value) < shortWord {
 			continue
 		}
 		l.vault.Mask.Add(value)

@@ -12,6 +12,7 @@ import (
 
 	"devctl/internal/base/child"
 	"devctl/stacks"
+	"devctl/test/program"
 )
 
 // productionWith is production with another .env, and with files in the folder api.
@@ -100,7 +101,7 @@ func TestVariablesThatNeedNoDecision(t *testing.T) {
 		"the stack has a secret": {"env_file: .env, environment: {A: '${KEY:-}'}", "KEY=laptop"},
 	} {
 		spec, _ := productionWith(t, tc.service, map[string]string{".env": tc.env, "later.env": "MODE=live", "Pulumi.prod.secrets": encryptedKey})
-		if all := readProjects(spec, nil, &Vault{}); len(all.readers[0].needs) > 0 {
+		if all := readProjects(spec, nil, &Vault{}); len(all.readers[0].vars.Needs) > 0 {
 			t.Errorf("%s: %v", name, all.err)
 		}
 	}
@@ -157,7 +158,7 @@ func TestEnvFileInAnotherFolder(t *testing.T) {
 	files := map[string]string{"api/.env": "KEY=laptop\n", "api/.env.prod": ""}
 	spec, _ := productionWith(t, "env_file: api/.env", files)
 	_, err := Load(spec, nil, &Vault{})
-	wantRefusal(t, err, "run `devctl -s prod secrets set KEY`, and add the line KEY=${KEY} to api/.env.prod")
+	wantRefusal(t, err, "the secret KEY is in api/.env, but not set for stack prod: run `devctl -s prod secrets set KEY`")
 
 	files["api/.env.prod"] = "KEY=${KEY}\n"
 	spec, _ = productionWith(t, "env_file: api/.env", files)
@@ -187,6 +188,9 @@ func TestPasswordsStayOutOfGit(t *testing.T) {
 		"a password":           {own: "A=1\nDB_PASSWORD=hunter2", refused: true},
 		"a URL":                {own: "A=1\nMAIL=smtp://me:hunter2@mail", refused: true},
 		"a password by use":    {own: "A=1\nDB=hunter2", refused: true},
+		"a token in a URL":     {own: "A=1\nHOOK=https://chat.example/hunter2aB3dE5fG7hI9jK1lM3", refused: true},
+		"a mark in the value":  {own: "A=1\nDB_PASSWORD='hunter2 # plain'", refused: true},
+		"marked as plain":      {own: "SMTP_AUTH=login # plain\nVITE_API_KEY='a b' # plain, because browsers get it"},
 		"Git ignores the file": {own: "DB_PASSWORD=hunter2", ignore: ".env*"},
 		"a reference":          {own: "MAIL=smtp://me:${KEY}@mail\nDB_PASSWORD=${KEY}"},
 		"settings":             {own: "PASSWORD_MIN_CHARS=8\nTLS_KEY=/certs/key.pem"},
@@ -207,37 +211,81 @@ func TestPasswordsStayOutOfGit(t *testing.T) {
 	}
 }
 
-func TestPasswordsAreGuessedByWords(t *testing.T) {
+func TestANameHasOneHome(t *testing.T) {
 	t.Parallel()
-	const secrets = "DBPASS=root PASS=hunter2 APP_KEYS=a,b BASIC_AUTH=admin:admin dbPassword=a PGPASSWORD=a SECRET_KEY_BASE=a " +
-		"DB_PASSWORD=1234 PIHOLE_PW=a APIKEY=a API_KEY_STRIPE=a AWS_SECRET_ACCESS_KEY=a AUTH_TOKEN2=a RESET_TOKEN=a " +
-		"RABBITMQ_ERLANG_COOKIE=a DB=Server=db;Password=a DSN=me:a@tcp(db)/shop"
-	const settings = "ENABLE_PASSWORD_LOGIN=true PASSWORD_MIN_CHARS=8 CACHE_KEY=v1 SECRETS_BACKEND=env BYPASS=all PWD=/app " +
-		"MYSQL_ALLOW_EMPTY_PASSWORD=yes KEYCLOAK_ADMIN=admin VALKEY=db STRIPE_PUBLISHABLE_KEY=pk AUTH_USER=me MAX_TOKENS=4096 " +
-		"AWS_ACCESS_KEY_ID=a DB_PASSWORD_FILE=a TOKEN_DAYS=30 TLS_KEY=./key.pem URL=https://a:8080/b@c"
-	for lines, want := range map[string]bool{secrets: true, settings: false} {
-		for line := range strings.FieldsSeq(lines) {
-			name, value, _ := strings.Cut(line, "=")
-			if got := new(reader).isPassword(name, value); got != want {
-				t.Errorf("%s is a password: %t, want %t", line, got, want)
+	for own, refused := range map[string]bool{"KEY=plain": true, "KEY=": true, "KEY": true, "KEY=${KEY}": false, "OTHER=${KEY}": false} {
+		spec, _ := productionWith(t, "env_file: .env", map[string]string{".env": "", ".env.prod": own, "Pulumi.prod.secrets": encryptedKey})
+		spec.SecretVariables = func() (map[string]string, error) { return map[string]string{"KEY": "hunter2"}, nil }
+		if !refused {
+			if got := environmentOf(t, spec)["KEY"]; got != "hunter2" {
+				t.Errorf("with %q, KEY is %q", own, got)
 			}
+			continue
 		}
+
+		_, err := Load(spec, nil, &Vault{})
+		wantRefusal(t, err, "has KEY, which the stack's secrets have too")
+		wantRefusal(t, err, "`devctl -s prod config set --secret KEY`")
 	}
 }
 
-func TestEntriesKeepTheirText(t *testing.T) {
+func TestIgnoredEnvFileIsDecided(t *testing.T) {
 	t.Parallel()
-	const text = "# a comment's $X\r\nexport A=${B:-b} # why\r\n\r\nC=\"one\r\nD\r\ntwo\"\r\nE\r\nF='$G' H=1"
-	want := []entry{
-		{name: "A", line: 2, text: "export A=${B:-b} # why", value: "${B}", uses: []string{"B"}},
-		{name: "C", line: 4, text: "C=\"one\nD\ntwo\"", value: "one\r\nD\r\ntwo"},
-		{name: "E", line: 7, text: "E", uses: []string{"E"}, bare: true},
-		{name: "F", line: 8, value: "$G"},
-		{name: "H", line: 8, value: "1"},
+	for laptop, own := range map[string]string{".env.development": ".env.prod", ".env.local": ".env.prod", "mail.env": "mail.env.prod"} {
+		t.Run(laptop, func(t *testing.T) {
+			t.Parallel()
+			project := func(lines string) (*stacks.Spec, string) {
+				spec, dir := productionWith(t, "env_file: [tracked.env, "+laptop+"]", map[string]string{
+					".gitignore": laptop, laptop: "MODE=laptop\nSESSION_SECRET=dev", "tracked.env": "A=1", own: lines,
+				})
+				program.Must(t, "git", "init", dir)
+				return spec, dir
+			}
+
+			spec, _ := project("")
+			_, err := Load(spec, nil, &Vault{})
+			wantRefusal(t, err, "these variables are in "+laptop+", but not set for stack prod: MODE. Add each as NAME=VALUE to "+own)
+			wantRefusal(t, err, "the secret SESSION_SECRET is in "+laptop)
+
+			spec, dir := project("MODE=live\nSESSION_SECRET")
+			want := map[string]string{"A": "1", "MODE": "live"}
+			if diff := cmp.Diff(want, environmentOf(t, spec)); diff != "" {
+				t.Errorf("on the laptop (-want +got):\n%s", diff)
+			}
+			removeFile(t, dir, laptop)
+			if diff := cmp.Diff(want, environmentOf(t, spec)); diff != "" {
+				t.Errorf("in CI (-want +got):\n%s", diff)
+			}
+		})
 	}
-	_, dir := productionWith(t, "user: web", map[string]string{".env": text})
-	got := readVariableFile(filepath.Join(dir, ".env"), nil).inOrder()
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(entry{})); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
+}
+
+func TestOverrideFileChoosesAnIgnoredEnvFile(t *testing.T) {
+	t.Parallel()
+	spec, dir := productionWith(t, "user: web", map[string]string{
+		".gitignore": "mail.env", "mail.env": "MAIL=real", "compose.prod.yaml": "services: {web: {env_file: mail.env}}",
+	})
+	spec.Services = append(spec.Services, "compose.prod.yaml")
+	program.Must(t, "git", "init", dir)
+
+	if got := environmentOf(t, spec)["MAIL"]; got != "real" {
+		t.Errorf("MAIL is %q", got)
+	}
+}
+
+func TestOwnURLNamesItsSourceOnce(t *testing.T) {
+	t.Parallel()
+	const keys = "env_file: .env, x-devctl: {postgres: shop, redis: cache}"
+	spec, _ := productionWith(t, keys+"}, worker: {image: web, "+keys, map[string]string{
+		".env": "", ".env.prod": "A=1\nREDIS_URL=redis://old", "Pulumi.prod.secrets": strings.Replace(encryptedKey, "KEY", "DATABASE_URL", 1),
+	})
+	spec.SecretVariables = func() (map[string]string, error) { return map[string]string{"DATABASE_URL": "postgres://old"}, nil }
+
+	_, err := Load(spec, nil, &Vault{})
+
+	wantRefusal(t, err, ".env.prod:2: has REDIS_URL, which x-devctl.redis provides too: remove this line")
+	wantRefusal(t, err, "Pulumi.prod.secrets: has DATABASE_URL, which x-devctl.postgres provides too: run `devctl -s prod config unset DATABASE_URL`")
+	if mistakes, _ := errors.AsType[*stacks.SpecError](err); len(mistakes.Problems) != 2 {
+		t.Errorf("want two problems:\n%v", err)
 	}
 }

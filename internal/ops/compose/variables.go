@@ -14,22 +14,17 @@ import (
 
 	"devctl/internal/base/textfile"
 	"devctl/internal/kinds/services/containers"
+	"devctl/internal/ops/variables"
 )
-
-// readVariables returns the text of a file with variables.
-func readVariables(r io.Reader) ([]byte, error) {
-	text, err := textfile.Head(r)
-	if err != nil {
-		return nil, err
-	}
-	return textfile.Decode(text)
-}
 
 // envFormat returns a parser for Compose's library that accepts all encodings.
 func envFormat(parse func(text string, earlier map[string]string, lookup dotenv.LookupFn) (map[string]string, error)) dotenv.Parser {
 	return func(r io.Reader, file string, into map[string]string, lookup func(string) (string, bool)) error {
 		var values map[string]string
-		text, err := readVariables(r)
+		text, err := textfile.Head(r)
+		if err == nil {
+			text, err = textfile.Decode(text)
+		}
 		if err == nil {
 			values, err = parse(string(text), into, lookup)
 		}
@@ -41,26 +36,8 @@ func envFormat(parse func(text string, earlier map[string]string, lookup dotenv.
 	}
 }
 
-// parseDotEnv parses a file that can use and change the variables of earlier ones. The library only takes those as text.
 func parseDotEnv(text string, earlier map[string]string, lookup dotenv.LookupFn) (map[string]string, error) {
-	known := func(name string) (string, bool) {
-		if value, set := lookup(name); set {
-			return value, true
-		}
-		return types.Mapping(earlier).Resolve(name)
-	}
-	if _, err := measureVariables(text, known); err != nil {
-		return nil, err
-	}
-
-	var b strings.Builder
-	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", "$$", "\n", `\n`)
-	for name, value := range earlier {
-		if strings.Contains(text, "$"+name) || strings.Contains(text, "${"+name) {
-			fmt.Fprintf(&b, `%s="%s" `, name, escape.Replace(value)) // in the first line, so that errors name the right one
-		}
-	}
-	return dotenv.UnmarshalWithLookup(b.String()+text, keepingDefaults(text, lookup))
+	return variables.Evaluate(text, earlier, keepingDefaults(text, lookup))
 }
 
 // parseRaw takes values as they are, with quotes and dollar signs. Docker's kvfile would refuse lines above 64 KiB, and
@@ -109,7 +86,7 @@ func (l *reader) substitute(text string, lookup template.Mapping) (string, error
 				// The library replaces it without this function, which notes missing variables and marks references.
 				outer := len(fallbacks)
 				chosen, _ := all(match[4])
-				for i := outer; i < len(fallbacks) && !present && namesSecret(match[1]); i++ {
+				for i := outer; i < len(fallbacks) && !present && variables.NamesSecret(match[1]); i++ {
 					fallbacks[i].ofSecret = true
 				}
 				if markPattern.MatchString(chosen) {
@@ -155,13 +132,13 @@ func (l *reader) checkVariable(text, part string, lookup template.Mapping) templ
 	isPlain := plain.MatchString(part)
 	if _, set := lookup(name); isPlain && !set && !l.remote {
 		l.lacks = true
-		l.unset(text, name, expected)
+		l.unset(text, name, variables.Expected)
 	}
 	if lost := l.references.lostIn(text, name); isPlain && lost != "" {
-		l.unset(text, lost, expected)
+		l.unset(text, lost, variables.Expected)
 	}
-	if value == "" && !l.references.marking && !takesFallback(part, lookup) && l.loses(name) {
-		l.need(need{name: name})
+	if value == "" && !l.references.marking && !takesFallback(part, lookup) && l.vars.Loses(name) {
+		l.vars.Need(variables.Need{Name: name})
 	}
 	return lookup
 }

@@ -56,8 +56,9 @@ type Vault struct {
 	// Mask removes the values of secret variables from messages.
 	Mask redact.Mask
 
-	failed  error    // of Hash
-	skipped []string // commands that did not run
+	failed    error             // of Hash
+	skipped   []string          // commands that did not run
+	unwritten map[string][]byte // see Variables
 }
 
 // hash returns the hash of a text with the stack's key.

@@ -18,7 +18,8 @@ import (
 // Answers are what only the user knows about a new stack. Each can be empty.
 type Answers struct {
 	Region, Domain string
-	Web            string // SERVICE:PORT that gets the domain, in an app without hosts
+	Web            string   // SERVICE:PORT that gets the domain, in an app without hosts
+	Managed        []string // services that managed databases replace
 	Servers        []stacks.Server
 	Architecture   string // of the machines
 	CIDR           string // of the network; empty means a free one

@@ -31,10 +31,12 @@ type AppPart struct {
 	Name  string   // empty for the stack's own project
 	Files []string // absolute
 	// Sites are the hosts of services, with their paths. A site has a port if the key host names it.
-	Sites map[string][]AppSite
-	Ports []AppPort
+	Sites     map[string][]AppSite
+	Ports     []AppPort
+	Databases []Database
 
-	webPort int // of the site that Answers.Web adds, or 0
+	webPort int        // of the site that Answers.Web adds, or 0
+	managed []Database // those that Answers.Managed names
 }
 
 // AppSite is an entry of x-devctl.host, or of x-devctl.redirect.
@@ -156,6 +158,10 @@ func (a App) override(part AppPart, stack, domain string) (text []byte, urls []s
 		if redirects := lists.Filter(part.Sites[service], AppSite.redirects); len(redirects) > 0 {
 			a.setRedirects(yamledit.Entry(root, "services", service, "x-devctl", "redirect"), redirects, part.Sites[service][0].Host, domain)
 		}
+	}
+
+	for _, db := range part.managed {
+		db.replace(root, part.Name)
 	}
 	return yamledit.Encode(root), urls
 }

@@ -64,6 +64,9 @@ func New(p *stacks.Project, r Request) (*Draft, error) {
 	if r.App, err = r.App.withWebsite(r.Answers.Web, r.Stack); err != nil {
 		return nil, err
 	}
+	if r.App, err = r.App.withManaged(r.Answers.Managed, r.Stack); err != nil {
+		return nil, err
+	}
 	model, config, err := startOf(p, r)
 	if err != nil {
 		return nil, err
@@ -219,7 +222,7 @@ func (d *Draft) addApp(config *yaml.Node, app App) error {
 		if _, err := os.Stat(own); err != nil {
 			text, urls := app.override(part, d.Stack, d.Domain)
 			if d.Offer != nil && slices.Contains(part.Ports, *d.Offer) {
-				text = append(text, offerText(*d.Offer)...)
+				text = append(text, offerText(*d.Offer, len(part.managed) == 0)...)
 			}
 			d.overrides[own] = text
 			d.URLs = append(d.URLs, urls...)
@@ -280,6 +283,9 @@ func (d *Draft) Warnings(app App) []string {
 	}
 	return all
 }
+
+// Unwritten returns the text of the override files that Write creates, by their real paths.
+func (d *Draft) Unwritten() map[string][]byte { return d.overrides }
 
 // Write writes the files, the spec last, so that a command that has failed can run again. It overwrites none.
 func (d *Draft) Write() error {

@@ -97,7 +97,13 @@ func (a App) withWebsite(web, stack string) (App, error) {
 }
 
 // offerText returns a comment for a part's override file with the lines that give a port the domain.
-func offerText(port AppPort) string {
+func offerText(port AppPort, isEmpty bool) string {
+	if !isEmpty {
+		const text = "# To serve port %d of %s at the domain, with HTTPS, add these keys to its x-devctl:\n" +
+			"#   host: ${DEVCTL_DOMAIN}\n#   port: %[1]d\n"
+		return fmt.Sprintf(text, port.Port, port.Service)
+	}
+
 	const text = "# To serve port %d of %s at the domain, with HTTPS, replace the line above with these:\n" +
 		"# services:\n#   %[2]s:\n#     x-devctl: {host: \"${DEVCTL_DOMAIN}\", port: %[1]d}\n"
 	return fmt.Sprintf(text, port.Port, port.Service)

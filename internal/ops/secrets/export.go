@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
@@ -66,14 +67,12 @@ func (s Secrets) formatOwn(key, value string) (string, error) {
 	return "", fmt.Errorf("a file cannot hold the value of %s: `devctl secrets get %[1]s` prints it", key)
 }
 
-var escapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, "\n", `\n`, "\r", `\r`)
-
 // FormatVariables returns a .env file that Compose reads back unchanged. Each variable has one line, so no part of a
 // value can pass for another variable.
 func FormatVariables(values map[string]string) string {
 	var text strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		text.WriteString(name + `="` + escapes.Replace(values[name]) + "\"\n")
+		text.WriteString(name + "=" + variables.Quote(values[name]) + "\n")
 	}
 	return text.String()
 }

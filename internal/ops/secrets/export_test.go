@@ -4,8 +4,8 @@ import (
 	"maps"
 	"testing"
 
-	"devctl/internal/ops/compose"
 	"devctl/internal/ops/secrets"
+	"devctl/internal/ops/variables"
 )
 
 // TestVariablesAreReadBack tries all short texts of the characters that mean something in a .env file.
@@ -21,7 +21,7 @@ func TestVariablesAreReadBack(t *testing.T) {
 	for _, value := range all {
 		want := map[string]string{"A": value, "B": "next"}
 		text := secrets.FormatVariables(want)
-		if got, err := compose.ParseVariables(text); !maps.Equal(got, want) {
+		if got, err := variables.Parse(text); !maps.Equal(got, want) {
 			t.Fatalf("%q is written as %q, and read as %q, %v", value, text, got, err)
 		}
 	}

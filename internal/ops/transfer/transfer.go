@@ -22,6 +22,8 @@ import (
 type Container struct {
 	// Run runs a request for the container. It sets the node and the unit.
 	Run func(req api.ExecRequest, in io.Reader, out io.Writer) error
+	// Created gets each path on this machine that a download has added, without those inside it. It may be nil.
+	Created func(path string)
 }
 
 // Upload copies a file or a folder into the container. It then belongs to the container's user.
@@ -49,8 +51,29 @@ func (c Container) Download(from, to string) error {
 	if info, err := os.Stat(to); err == nil && info.IsDir() && path.Base(from) != "." {
 		to = filepath.Join(to, path.Base(source))
 	}
-	return pipe(func(w io.Writer) error { return c.Run(api.ExecRequest{Action: api.ExecDownload, Path: source}, nil, w) },
-		func(r io.Reader) error { return unpack(r, to) })
+
+	var added additions
+	added.note(to)
+	err := pipe(func(w io.Writer) error { return c.Run(api.ExecRequest{Action: api.ExecDownload, Path: source}, nil, w) },
+		func(r io.Reader) error { return unpack(r, to, added.note) })
+	for _, file := range added { // also after an error, which may leave a part
+		if _, missing := os.Lstat(file); missing == nil && c.Created != nil {
+			c.Created(file)
+		}
+	}
+	return err
+}
+
+// additions are paths that did not exist before a download. An archive has each folder before its content.
+type additions []string
+
+// note adds a path that is about to be written, unless it exists or is in the last one.
+func (a *additions) note(file string) {
+	file = filepath.Clean(file)
+	isInside := len(*a) > 0 && strings.HasPrefix(file, (*a)[len(*a)-1]+"/")
+	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) && !isInside {
+		*a = append(*a, file)
+	}
 }
 
 // pipe connects two functions. It returns the first error, which causes the other one.
@@ -101,8 +124,8 @@ func pack(w io.Writer, source, name string) error {
 }
 
 // unpack writes the only file or folder of an archive to a path. A container decides what the archive contains, so nothing may
-// get outside of this path.
-func unpack(r io.Reader, to string) error {
+// get outside of this path. next gets each path in a folder before it is written.
+func unpack(r io.Reader, to string, next func(path string)) error {
 	archive := tar.NewReader(r)
 	header, err := archive.Next()
 	if err != nil {
@@ -129,6 +152,7 @@ func unpack(r io.Reader, to string) error {
 		if header, err = archive.Next(); errors.Is(err, io.EOF) {
 			return nil
 		} else if err == nil {
+			next(filepath.Join(to, belowTop(header.Name)))
 			err = create(root, belowTop(header.Name), header, archive)
 		}
 	}

@@ -1,9 +1,9 @@
-// Package variables finds the key for the secret variables of a stack's services.
+// Package variablekeys finds the key for the secret variables of a stack's services.
 //
 // It is the key of the stack's generated secrets, which the state, the controllers and the backups have. The file has a
 // copy, so variables can be set before the stack exists. The first update then gives the stack this key.
 // A rotation gives the file its own key, also if the stack is not up, and shares it with the controllers.
-package variables
+package variablekeys
 
 import (
 	"cmp"

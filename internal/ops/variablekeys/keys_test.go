@@ -1,4 +1,4 @@
-package variables
+package variablekeys
 
 import (
 	"context"
