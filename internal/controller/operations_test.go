@@ -290,9 +290,8 @@ func (s *dataStack) importKeys(ctx context.Context, cli *api.Client) error {
 	return cli.ImportRedis(ctx, "", func() (io.ReadCloser, error) {
 		body, send := io.Pipe()
 		go func() {
-			for range backoff.Ticks(ctx, 100*time.Millisecond) { // the connection's buffers would take the whole file
-				drops, _ := cli.Drops(ctx)
-				if _, err := send.Write(nil); err != nil || slices.ContainsFunc(drops, func(d api.Drop) bool { return d.Partial }) {
+			for range backoff.Ticks(ctx, 100*time.Millisecond) { // the connection's buffers would take the whole file before its pause
+				if drops, _ := cli.Drops(ctx); s.pause.Load() == nil || slices.ContainsFunc(drops, func(d api.Drop) bool { return d.Partial }) {
 					break
 				}
 			}

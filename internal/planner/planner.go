@@ -246,6 +246,7 @@ func sealed(a api.Assignment) api.Assignment {
 	applied.Instance = nil
 	applied.Reloads = false
 	applied.Auxiliary = false
+	applied.Summaries = false
 
 	text, err := json.Marshal(applied)
 	if err != nil {

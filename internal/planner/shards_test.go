@@ -36,6 +36,9 @@ func TestAllRedisMembersCloseAtOnce(t *testing.T) {
 	d := deployment(2, 3, 3, 1)
 	d.Servers = []api.RedisServer{{Name: "cache", Memory: 64 << 20, Replicas: 2, Port: 7100}}
 	open := apply(nil, Assignments(d, nil))
+	for i := range open {
+		open[i].Summaries = true // as in etcd
+	}
 	isMember := func(a api.Assignment) bool { return a.Shard > 0 || api.IsRedisServer(a.Service) && a.Instance != nil }
 	next := func(d api.Target, current []api.Assignment) []Operation {
 		now := healthy(current)
