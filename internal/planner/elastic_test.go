@@ -132,7 +132,7 @@ func TestOnlyBalancerMoves(t *testing.T) {
 		for _, a := range current {
 			runs = runs || a.Node == "worker-1" && a.Unit == "haproxy.service"
 			if a.Node == "worker-1" && a.Service == api.ServiceProxy {
-				routed = routed || slices.ContainsFunc(a.Files, func(f api.File) bool { return strings.Contains(f.Content, "server worker-1 ") })
+				routed = routed || slices.ContainsFunc(a.Files, func(f api.File) bool { return strings.Contains(f.Content, "server worker-1.") })
 			}
 		}
 		if want := image != "active"; runs != want || routed != want {

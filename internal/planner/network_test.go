@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -54,8 +55,8 @@ func TestEndpointFromServices(t *testing.T) {
 			t.Errorf("%s does not have the address:\n%s", a.Node, a.Text)
 		}
 		for _, port := range []int{7010, 7101, 7103} {
-			want := fmt.Sprintf("bind 203.0.113.9:%[1]d\n    balance roundrobin\n    retries 12\n    server worker-1 198.18.0.21:%[1]d check ", port)
-			if !strings.Contains(a.Files[0].Content, want) {
+			want := fmt.Sprintf(`bind 203.0.113.9:%[1]d\n(.+\n)+    server worker-1\.\w+ 198.18.0.21:%[1]d check `, port)
+			if !regexp.MustCompile(want).MatchString(a.Files[0].Content) {
 				t.Errorf("%s: the configuration does not contain %q:\n%s", a.Node, want, a.Files[0].Content)
 			}
 		}

@@ -580,7 +580,7 @@ func TestRefusedNodes(t *testing.T) {
 // checkNames fails if two servers of a listener have the same name. HAProxy would refuse the configuration.
 func checkNames(t *testing.T, config string) {
 	t.Helper()
-	for listener := range strings.SplitSeq(config, "\nlisten ") {
+	for listener := range strings.SplitSeq(config, "\n\n") {
 		seen := map[string]bool{}
 		for line := range strings.Lines(listener) {
 			if words := strings.Fields(line); len(words) > 1 && words[0] == "server" {

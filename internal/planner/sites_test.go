@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -28,7 +29,7 @@ func TestHostRestartsNothing(t *testing.T) {
 			t.Errorf("%s changes", change.Assignment.Unit)
 		}
 	}
-	if config := configOf(apply(current, changes), units.ServicesProxyName); !strings.Contains(config, "track_front.web.8080/web-2") {
+	if config := configOf(apply(current, changes), units.ServicesProxyName); !regexp.MustCompile(`backend_front.web.8080.pool.*serverweb-2-`).MatchString(config) {
 		t.Errorf("the front does not lead to the instances: %s", config)
 	}
 }
@@ -77,7 +78,7 @@ func TestHostsGetTheGracePeriod(t *testing.T) {
 	expect("app-web-1-2", none)
 	config := configOf(current, units.ServicesProxyName)
 	for want, why := range map[string]string{
-		"retries151":                     "clients of the host outlast a restart",
+		"retries150":                     "clients of the host outlast a restart",
 		"100msretries1500":               "clients of the other port do too",
 		":8080balanceroundrobinmodehttp": "other services keep no idle connections to the instance",
 	} {

@@ -7,6 +7,7 @@ import (
 
 	"devctl/api"
 	"devctl/internal/base/lists"
+	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )
 
@@ -20,9 +21,11 @@ func versionsIn(d api.Target, current []api.Assignment) string {
 	isProxy := func(a api.Assignment) bool { return a.Unit == units.ServicesProxyName }
 	proxy, _ := lists.Find(apply(current, Assignments(d, current)), isProxy)
 	var words []string
-	for _, backend := range versionBackend.FindAllStringSubmatch(strings.ReplaceAll(proxy.Files[0].Content, "\n\n", "\n\n\n\n"), -1) {
-		words = append(words, backend[1])
-		for _, server := range checkedServer.FindAllStringSubmatch(backend[2], -1) {
+	for _, backend := range versionBackend.FindAllStringSubmatch(strings.ReplaceAll(proxy.Files[0].Content, "\n\n", "\n\n\n\n")+"\n", -1) {
+		for n, server := range checkedServer.FindAllStringSubmatch(backend[2], -1) {
+			if n == 0 {
+				words = append(words, backend[1])
+			}
 			words = append(words, server[1])
 		}
 	}
@@ -71,4 +74,36 @@ func TestFrontKnowsBothVersions(t *testing.T) {
 	expect("while the last one still runs", after, current, "new 1 old 2")
 	after.Replacing = nil
 	expect("at the end", after, current, "")
+}
+
+// TestInstancesReloadNoProxy follows a service from one deployment to the next, one instance at a time.
+func TestInstancesReloadNoProxy(t *testing.T) {
+	t.Parallel()
+	published := func(d api.Target) api.Target {
+		d.Services[0].Ports = append(d.Services[0].Ports, api.ServicePort{Target: 5432, Published: 9300})
+		return d
+	}
+	for name, steps := range map[string][]api.Target{
+		"start-first":      {hosted(2, true, "1"), hosted(2, true, "2"), hosted(2, true, "1")},
+		"stop-first":       {hosted(1, false, "1"), hosted(1, false, "2")},
+		"scaling":          {hosted(1, true, "1"), hosted(5, true, "1"), hosted(1, true, "2")},
+		"a published port": {published(hosted(1, true, "1")), published(hosted(1, true, "2")), published(hosted(3, true, "2"))},
+	} {
+		filesOf := func(all []api.Assignment) []api.File {
+			proxy, _ := lists.Find(all, func(a api.Assignment) bool { return a.Unit == units.ServicesProxyName })
+			return proxy.Files
+		}
+		current := apply(nil, Assignments(steps[0], nil))
+		first := filesOf(current)
+		for _, d := range steps[1:] {
+			for changes := Assignments(d, current); len(changes) > 0; changes = Assignments(d, current) {
+				current = apply(current, changes[:1])
+				for n, f := range filesOf(current) {
+					if f != first[n] && !f.Live && !haproxy.ServicesProxy.Renews(first[n].Content, f) {
+						t.Fatalf("%s: %s needs a reload", name, f.Path)
+					}
+				}
+			}
+		}
+	}
 }

@@ -59,7 +59,7 @@ func TestPreviewOfServices(t *testing.T) {
 	w, _ := clitest.WithServices(t)
 	w.DeployFile(file)
 	for change, want := range map[[2]string][]string{
-		{"green", "blue"}: {"-COLOUR=green", "+COLOUR=blue", "1. update services-proxy on worker-1: haproxy.cfg, routes.json, network.json changed", "3. start app-web-1-", "replaces app-web-1-"},
+		{"green", "blue"}: {"-COLOUR=green", "+COLOUR=blue", "1. update services-proxy on worker-1: haproxy.cfg, instances.json, routes.json, network.json changed", "3. start app-web-1-", "replaces app-web-1-"},
 		{"0 3", "0 4"}:    {"service clean", "0 3 * * *", "0 4 * * *"},
 		{`"7"`, `"8"`}:    {`+DAYS: "8"`},
 		{"5s", "9s"}:      {"service redis", "5s → 9s", "1. update app-redis-1 on worker-1"},

@@ -94,6 +94,9 @@ func (c *container) prepare(ctx context.Context) error {
 		if !c.Bridge.IsValid() {
 			return errors.Join(errors.New("it has no address in "+units.BridgeNetwork), err)
 		}
+		// Sockets keep the mark that a proxy gives to streams. On a kernel that cannot do so, a stop waits for them.
+		_ = sysctl("ipv4/tcp_reflect_tos", "1")
+
 		// After a redirect, the container would send past the node's rules, which does not work on a closed bridge.
 		return errors.Join(child.Feed(ctx, fill(resolverRules), "nft", "-f", "-"), sysctl(routeLocalnet, "1"),
 			sysctl("ipv4/conf/all/accept_redirects", "0"), sysctl("ipv4/conf/eth0/accept_redirects", "0"))

@@ -32,7 +32,14 @@ core.register_action("find-repeat", {"http-req"}, function(txn)
     end
 end)
 
+local function has_left(txn)
+    return not txn.req:may_recv() and txn.req:input() + txn.req:output() == 0 -- a full buffer receives nothing either
+end
+
 core.register_action("unanswered", {"tcp-res"}, function(txn)
+    if has_left(txn) then -- HAProxy itself must end this session. With compression, it would otherwise stay for ever
+        return act.CONTINUE
+    end
     local request = txn:get_var("txn.repeatable")
     if request == nil or txn:get_var("txn.repeated") or txn:get_var("txn.tries") then
         txn:done({

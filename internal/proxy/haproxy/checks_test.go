@@ -50,7 +50,7 @@ func TestRareChecks(t *testing.T) {
 		for _, backend := range []string{"web-17223", "web-17224-h2"} {
 			poll.Until(t, "the second instance has its state in "+backend, func() error {
 				text, _ := ask(t.Context(), sock, "@1 show servers state "+backend+";quit")
-				if servers, err := parseSlots(text); err != nil || servers[2].up != want {
+				if servers, err := parseSlots(text); err != nil || servers[3].up != want {
 					return fmt.Errorf("got %v, %v; want up: %t", servers, err, want)
 				}
 				return nil

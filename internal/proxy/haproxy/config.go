@@ -59,8 +59,12 @@ func Dirs() []api.File {
 const description = "    description "
 
 // withID adds a hash to a configuration. HAProxy reports it, which shows when a reload is over.
-func withID(config string) string {
-	return strings.Replace(config, "global\n", fmt.Sprintf("global\n%s%.6x\n", description, sha256.Sum256([]byte(config))), 1)
+func withID(config string) string { return describe(config, idFor(config)) }
+
+func idFor(settings string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(settings))) }
+
+func describe(config, id string) string {
+	return strings.Replace(config, "global\n", "global\n"+description+id+"\n", 1)
 }
 
 // ConfigID returns the hash that identifies a configuration, or "" if it has none.

@@ -48,7 +48,7 @@ func TestServicesFiles(t *testing.T) {
 		ServicesProxy.waitingScript(),
 		answersScript,
 	}
-	if diff := cmp.Diff(want, files[1:len(files)-1]); diff != "" {
+	if diff := cmp.Diff(want, files[1:len(files)-2]); diff != "" {
 		t.Errorf("certificates (-want +got):\n%s", diff)
 	}
 	compare(t, "services.cfg", files[:1], api.File{Path: "/etc/devctl/services/services-proxy.service/haproxy.cfg", Mode: 0o444})

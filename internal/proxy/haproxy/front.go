@@ -144,21 +144,21 @@ const refuseLoop = `    http-request return status 400 content-type text/plain s
 const setHost = "    http-request set-var(txn.host) req.fhdr(host),field(1,:),lower,rtrim(.)\n"
 
 // chooseBackend ends a frontend that has set txn.site.
-const chooseBackend = `    use_backend %[var(txn.site)].pool if { method GET HEAD OPTIONS }
+const chooseBackend = `    use_backend %[var(txn.site)].%[var(txn.release),field(1,:)] if ` + inRelease + ` { method GET HEAD OPTIONS }
+    use_backend %[var(txn.site)].pool if { method GET HEAD OPTIONS }
     use_backend %[var(txn.site)].h2 if ` + isGRPC + `
     use_backend %[var(txn.site)]
     default_backend _front.unknown
 `
 
 // sections returns the front's part of the configuration. balanceRequests explains the options.
-func (f Front) sections() string {
+func (f Front) sections() []section {
 	if len(f.Sites) == 0 {
-		return ""
+		return nil
 	}
 	ownAnswers := f.External.probeRule() + f.Challenges.rule() + refuseLoop + f.redirects()
 
-	var b strings.Builder
-	fmt.Fprintf(&b, `
+	frontend := fmt.Sprintf(`
 # Version of the sites: %.12[1]s
 frontend _front
     bind :%[2]d
@@ -179,8 +179,8 @@ backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
 `, api.HashOf(f.routes()+f.guardedRoutes()), api.HTTPPort, api.HTTPSPort, certificatesFile, ownAnswers, f.lookup(),
-		f.forwarded(), f.Admission.Rules+f.upgradeRule(), chooseBackend, requestLog+f.clientRules(), idleTimeout, setHost)
-	b.WriteString(f.versionsFrontend())
+		f.forwarded(), f.Admission.Rules+upgradeRule, chooseBackend, requestLog+f.clientRules(), idleTimeout, setHost)
+	sections := []section{{text: frontend + f.versionsFrontend()}}
 
 	eagerChecks := f.countStarting() <= fewStarting
 	written := map[string]bool{}
@@ -188,13 +188,21 @@ backend _front.unknown
 		if !written[s.backend()] {
 			written[s.backend()] = true
 			s.eagerChecks = eagerChecks
-			b.WriteString(s.backends())
+			sections = append(sections, s.backends()...)
 		}
 	}
-	return b.String() + f.Admission.Sections
+	return append(sections, section{text: f.Admission.Sections})
 }
 
-// lookup returns the rules that set txn.site and txn.service. Wildcards get the requests that no other site takes, and
+// maps returns those of the front's Routing.
+func (f Front) maps() map[string]map[string]string {
+	if len(f.Sites) == 0 {
+		return nil
+	}
+	return map[string]map[string]string{releasesFile: f.releases()}
+}
+
+// lookup returns the rules that set txn.site, txn.service and txn.release. Wildcards get the requests that no other site takes, and
 // set txn.wildcard.
 func (f Front) lookup() string {
 	find := ",concat(,req.path,/),map_beg(" + sitesFile + ")"
@@ -204,34 +212,61 @@ func (f Front) lookup() string {
 		rules += "    http-request set-var(txn.wildcard) var(txn.host),field(2,.,0),regsub(^,*.)" + otherwise
 		rules += "    http-request set-var(txn.site) var(txn.wildcard)" + find + otherwise
 	}
-	return rules + "    http-request set-var(txn.service) var(txn.site),field(2,.)\n"
+	return rules + "    http-request set-var(txn.service) var(txn.site),field(2,.)\n" +
+		"    http-request set-var(txn.release) var(txn.site),map(" + releasesFile + ")\n"
 }
 
-// How a backend uses its connections.
-const (
+// connections is how a backend uses its connections to instances.
+type connections struct {
+	settings string
+	options  string // of each server
+}
+
+var (
 	// ownConnection does not tell the instance that the connection ends. After an early answer to an upload, the instance
 	// would reset it, and HAProxy would lose that answer.
-	ownConnection     = "    option http-server-close\n    option http-pretend-keepalive\n    http-reuse never\n"
-	sharedConnections = "    http-reuse always\n    default-server pool-purge-delay 250ms\n"
-	http2Connection   = "    http-reuse never\n    default-server proto h2 max-reuse 0\n"
+	ownConnection     = connections{settings: "    option http-server-close\n    option http-pretend-keepalive\n    http-reuse never\n"}
+	sharedConnections = connections{"    http-reuse always\n", "pool-purge-delay 250ms"}
+	// http2Connection has a unique name, so that no other request shares it. The runtime API refuses max-reuse.
+	http2Connection = connections{"    http-reuse never\n    default-server proto h2 max-reuse 0\n", "proto h2 pool-conn-name uuid"}
 )
 
-// backends returns the three ways to the instances of a site.
+// keepsNone are the options of a backup server. It has no check that would end the use of an idle connection.
+const keepsNone = "backup pool-max-conn 0"
+
+// backends returns the three ways to the instances of a site, and those for its releases.
 //
 // A request that may change something has its own connection, for the reasons at balanceRequests. The others share connections, which is
 // much faster. Checks end this when an instance refuses new connections, so even a single one has them.
-func (s Site) backends() string {
-	ownCheck := func(Instance) string { return checkConnections }
-	sharedCheck := func(i Instance) string { return "track " + s.backend() + "/" + i.Name }
-	own := s.forVisitors("") + s.toInstances(ownConnection) + answerAlways + s.compression() + s.servers(ownCheck)
-	calls := s.forVisitors(".h2") + s.toInstances(http2Connection) + answerAlways + s.servers(sharedCheck)
-	pool := s.forVisitors(".pool")
-	if s.hasTwoVersions() {
-		return own + pool + s.chooseVersion() + s.chooseInstance(newVersion) + s.chooseInstance(oldVersion) + calls
-	}
+func (s Site) backends() []section {
 	// Keeping a copy of each request would double its processor time. So clients repeat the later ones of a connection.
-	pool += s.toInstances(sharedConnections) + sendAgain("{ http_first_req }") + s.compression() + s.servers(sharedCheck)
-	return own + pool + calls
+	repeats := sendAgain("{ http_first_req }")
+	return append([]section{
+		s.toAll("", ownConnection, often, answerAlways+s.compression()),
+		s.toAll(".pool", sharedConnections, often, repeats+s.compression()),
+		s.toAll(".h2", http2Connection, checkOfCalls(s.HTTP2), answerAlways),
+	}, s.releaseBackends()...)
+}
+
+// toAll returns a backend that leads visitors to all instances of the site.
+func (s Site) toAll(suffix string, use connections, c check, rules string) section {
+	use = s.using(use)
+	text := s.forVisitors(suffix) + s.toInstances(use) + rules + passOn + successorLine(successorSocket, 0, "backup max-reuse 0")
+	var servers []Server
+	for _, i := range s.Instances {
+		servers = append(servers,
+			i.server(i.checkedPort(), c, use.options, s.cookieOf(i)),
+			i.server(i.Port, unchecked, use.options, keepsNone))
+	}
+	return section{text, s.backend() + suffix, servers}
+}
+
+// using returns the connections of a backend that prefers these.
+func (s Site) using(preferred connections) connections {
+	if s.HTTP2 {
+		return http2Connection
+	}
+	return preferred
 }
 
 func backendStart(name string) string {
@@ -251,18 +286,6 @@ func (s Site) forVisitors(suffix string) string {
 }
 
 // toInstances returns the settings of a backend whose servers are instances.
-func (s Site) toInstances(connections string) string {
-	if s.HTTP2 {
-		connections = http2Connection
-	}
-	return fmt.Sprintf("    retries %d\n", restartSeconds(s.StopGrace)+len(s.Instances)) + connections + s.stickiness()
-}
-
-func (s Site) servers(check func(Instance) string) string {
-	var b strings.Builder
-	for _, i := range s.Instances {
-		b.WriteString(s.serverLine(i, check(i)))
-		b.WriteString(serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup max-reuse 0"))
-	}
-	return b.String() + passOn + successorLine(successorSocket, 0, "backup max-reuse 0")
+func (s Site) toInstances(use connections) string {
+	return fmt.Sprintf("    retries %d\n", restartSeconds(s.StopGrace)) + toApp + use.settings + s.stickiness()
 }

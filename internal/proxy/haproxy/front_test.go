@@ -304,12 +304,7 @@ func TestFrontProtocols(t *testing.T) {
 	defer server.Stop()
 	_, encryption := startFront(t, 17304, 17305, Front{Sites: []Site{
 		{Host: "grpc.test", Port: 80, Service: "grpc", Instances: instanceAt(calls.Addr())},
-		siteWith(t, "chat", "chat.test", "", func(w http.ResponseWriter, _ *http.Request) {
-			conn, buffered, _ := http.NewResponseController(w).Hijack()
-			defer conn.Close()
-			fmt.Fprint(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n")
-			_, _ = io.Copy(conn, buffered)
-		}),
+		siteWith(t, "chat", "chat.test", "", echoUpgrade),
 	}})
 
 	encryption.ServerName = "grpc.test"
@@ -324,7 +319,7 @@ func TestFrontProtocols(t *testing.T) {
 
 	encryption.ServerName = "chat.test"
 	chat := tls.Client(sendRaw(t, "127.0.0.1", "127.0.0.1:17305", ""), encryption)
-	fmt.Fprint(chat, "GET / HTTP/1.1\r\nHost: chat.test\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n")
+	fmt.Fprint(chat, "GET / HTTP/1.1\r\nHost: chat.test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: "+socketKey+"\r\n\r\n")
 	expectText(t, chat, "101 ")
 	fmt.Fprint(chat, "hello")
 	expectText(t, chat, "hello")

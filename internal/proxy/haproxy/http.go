@@ -80,29 +80,30 @@ var balanceRequests = `    mode http
 // isGRPC is the condition for a call of gRPC, but not of gRPC-Web.
 const isGRPC = `{ fc_http_major 2 } { req.hdr(content-type) -m reg '^application/grpc($|[+;])' }`
 
-// requests returns the rest of a listener for HTTP, and its backend for HTTP/2.
-func (l Listener) requests() string {
-	name := l.backend()
-	only := " if " + isGRPC
-	if l.HTTP2 {
-		only = ""
+// requests returns the sections of a listener for HTTP, given its start. The second one is for HTTP/2.
+func (l Listener) requests(start string) []section {
+	h2 := l.backend() + "-h2"
+	toH2 := "    use_backend " + h2
+	if !l.HTTP2 {
+		toH2 += " if " + isGRPC
 	}
-	servers := l.servers()
+	balancing := l.balancing()
 	if l.Address != "" {
-		servers += passOn
+		balancing += passOn
 	}
 
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s%s    use_backend %s-h2%s\n%s", balanceRequests, l.forwarded()+l.holdRequests(), name, only, servers)
-
-	fmt.Fprintf(&b, "\nbackend %s-h2\n    mode http\n    balance roundrobin\n    option http-no-delay\n    http-reuse never\n    default-server proto h2 max-reuse 0\n", name)
-	b.WriteString(tryTwice)
-	for line := range strings.Lines(servers) {
-		// Both backends share frequent checks. With rare ones, each must notice its own failed connections.
-		if server, _, checked := strings.Cut(line, " check "); checked && !l.rareChecks {
-			line = fmt.Sprintf("%s track %s/%s\n", server, name, strings.Fields(server)[1])
-		}
-		b.WriteString(line)
+	plain := start + balanceRequests + l.forwarded() + l.holdRequests() + toApp + toH2 + "\n" + balancing
+	calls := "\nbackend " + h2 + "\n    mode http\n    balance roundrobin\n    option http-no-delay\n" + http2Connection.settings + tryTwice
+	return []section{
+		{plain, l.backend(), l.servers(often, "")},
+		{calls + toApp + balancing, h2, l.servers(checkOfCalls(l.HTTP2), http2Connection.options)},
 	}
-	return b.String()
+}
+
+// checkOfCalls returns the check in a backend for HTTP/2. Most services never get a request from it.
+func checkOfCalls(http2 bool) check {
+	if http2 {
+		return often
+	}
+	return rarely
 }

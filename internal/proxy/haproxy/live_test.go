@@ -530,7 +530,7 @@ func TestLoaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { open.Close() })
-	if err := loaded(t.Context(), sock, second, drainTime, 0); !errors.Is(err, errOtherConfig) {
+	if err := loaded(t.Context(), sock, second, drainTime, 0); !errors.Is(err, ErrOtherConfig) {
 		t.Errorf("for a configuration that HAProxy has not read: %v", err)
 	}
 

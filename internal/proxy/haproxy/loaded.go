@@ -20,7 +20,8 @@ const passOnTime = 300 * time.Millisecond
 // ReloadTime is how long a proxy may answer from its old worker after the signal to reload. Then it has ignored the signal.
 const ReloadTime = 10 * time.Second
 
-var errOtherConfig = errors.New("its worker has another configuration")
+// ErrOtherConfig means that a proxy has not loaded the settings in its file.
+var ErrOtherConfig = errors.New("its worker has another configuration")
 
 // Loaded waits until the proxy works with its latest configuration, and only with this one. After a reload, this takes
 // a moment: the old workers still lead to instances that are about to end.
@@ -54,7 +55,7 @@ func loaded(ctx context.Context, sock, config string, drain, reload time.Duratio
 			return nil
 		}
 
-		if !errors.Is(err, errOtherConfig) {
+		if !errors.Is(err, ErrOtherConfig) {
 			unchanged = time.Now()
 		} else if time.Since(unchanged) >= reload {
 			return fmt.Errorf("HAProxy has not loaded its new configuration: %w", err)
@@ -86,7 +87,7 @@ func switched(ctx context.Context, sock, want string) (connected []worker, err e
 		return nil, err
 	}
 	if loadedID(info) != want {
-		return nil, errOtherConfig
+		return nil, ErrOtherConfig
 	}
 
 	old, err := oldWorkers(ctx, sock)

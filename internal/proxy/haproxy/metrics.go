@@ -67,7 +67,7 @@ func (t traffic) addTo(to metric.Subject) {
 }
 
 // serviceBackend matches the backends of a Site and of a Listener.
-var serviceBackend = regexp.MustCompile(`^(?:_front\.([^.]+)\.\d+(?:\.\w+)?|([^_].*)-\d+(?:-h2)?)$`)
+var serviceBackend = regexp.MustCompile(`^(?:_front\.([^.]+)\.\d+(?:\.\w+)?|([^_].*)-\d+(?:-h2|-single)?)$`)
 
 // serviceOf returns the service to which a backend leads, or "" if it has none of its own.
 func serviceOf(name string) string {

@@ -23,21 +23,27 @@ func SetPatterns(ctx context.Context, sock, file string, want []string) error {
 	return nil
 }
 
+// list returns the lines of the ACLs or maps from a file. kind is "acl" or "map".
+func (w worker) list(ctx context.Context, kind, file string) (lines []string, _ error) {
+	text, err := w.ask(ctx, "show "+kind+" "+file)
+	if err != nil {
+		return nil, err
+	}
+	for line := range strings.Lines(strings.TrimSpace(text)) {
+		address, content, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if !strings.HasPrefix(address, "0x") {
+			return nil, fmt.Errorf("show the patterns in %s: HAProxy answered %.100q", file, line)
+		}
+		lines = append(lines, content)
+	}
+	return lines, nil
+}
+
 func (w worker) setPatterns(ctx context.Context, file string, want []string) error {
-	text, err := w.ask(ctx, "show acl "+file)
+	have, err := w.list(ctx, "acl", file)
 	if err != nil {
 		return err
 	}
-
-	var have []string
-	for line := range strings.Lines(strings.TrimSpace(text)) {
-		address, pattern, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if !strings.HasPrefix(address, "0x") {
-			return fmt.Errorf("show the patterns in %s: HAProxy answered %.100q", file, line)
-		}
-		have = append(have, pattern)
-	}
-
 	if err := w.changePatterns(ctx, "add", file, lists.Without(want, have)); err != nil {
 		return err
 	}

@@ -29,7 +29,8 @@ const longWait = "    tcp-request inspect-delay 1m\n"
 func (l Listener) primary() string {
 	hold := fmt.Sprintf("    tcp-request content lua.hold %s %d\n", All, l.Port)
 	if len(l.Instances) == 1 {
-		return longWait + l.limits() + hold + l.single()
+		only := l.Instances[0]
+		return longWait + l.limits() + hold + l.patience() + serverLine(only.Name, only.Addr, only.Port)
 	}
 
 	checks := l.backend() + checksSuffix

@@ -12,7 +12,7 @@ import (
 type Proxy string
 
 const (
-	// ServicesProxy leads to the stack's own services. Each release reloads it.
+	// ServicesProxy leads to the stack's own services. It reloads for other hostnames, ports and settings.
 	ServicesProxy Proxy = units.ServicesProxyName
 	// DatabaseProxy leads to PostgreSQL and Redis. It only reloads when the databases change.
 	DatabaseProxy Proxy = units.DatabaseProxyName

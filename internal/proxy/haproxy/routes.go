@@ -1,12 +1,10 @@
 package haproxy
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
-	"devctl/api"
 	"devctl/internal/base/lists"
 )
 
@@ -56,12 +54,6 @@ func addressesOf(instances []Instance) (addresses []string) {
 		addresses = append(addresses, fmt.Sprint(i.Addr, ":", i.checkedPort()), fmt.Sprint(i.Addr, ":", i.Port))
 	}
 	return slices.Compact(addresses)
-}
-
-// file has a line for each value, because nodes only download the lines that change.
-func (r Routes) file(p Proxy) api.File {
-	text, _ := json.MarshalIndent(r, "", "") // it is plain data
-	return api.File{Path: p.RoutesFile(), Mode: 0o444, Content: string(text) + "\n"}
 }
 
 // Neighbours returns the other addresses that share their clients with one of these.

@@ -161,25 +161,32 @@ func show(ctx context.Context, sock, command string) ([]slot, error) {
 	return slots, nil
 }
 
-// parseSlots reads the answer to "show servers state". It has the version of the format, a line with the names of the
+// parseServers reads the answer to "show servers state". It has the version of the format, a line with the names of the
 // columns after a #, and one line per server.
-func parseSlots(text string) ([]slot, error) {
+func parseServers(text string) (rows []statRow, _ error) {
 	version, rest, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	header, rest, _ := strings.Cut(rest, "\n")
 	columns := strings.Fields(strings.TrimPrefix(header, "#"))
 	if strings.TrimSpace(version) != "1" || len(columns) == 0 {
 		return nil, fmt.Errorf("unexpected answer %.100q", text)
 	}
-
-	var slots []slot
 	for line := range strings.Lines(rest) {
-		s, err := statRow{columns, strings.Fields(line)}.slot()
+		rows = append(rows, statRow{columns, strings.Fields(line)})
+	}
+	return rows, nil
+}
+
+// parseSlots is parseServers for slots.
+func parseSlots(text string) (slots []slot, _ error) {
+	rows, err := parseServers(text)
+	for _, row := range rows {
+		s, err := row.slot()
 		if err != nil {
-			return nil, fmt.Errorf("unexpected line %.100q", line)
+			return nil, fmt.Errorf("unexpected line %.100q", strings.Join(row.fields, " "))
 		}
 		slots = append(slots, s)
 	}
-	return slots, nil
+	return slots, err
 }
 
 func (r statRow) slot() (slot, error) {

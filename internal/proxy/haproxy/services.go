@@ -53,9 +53,6 @@ type Instance struct {
 
 func (i Instance) checkedPort() int { return cmp.Or(i.ReadyPort, i.Port) }
 
-// checkConnections are the options of a server that is down after one refused connection.
-const checkConnections = "check observe layer4 error-limit 1 on-error mark-down"
-
 // serverLine returns the line of a server. With port 0, clients reach the port to which they have connected.
 func serverLine(name, addr string, port int, options ...string) string {
 	if port > 0 {
@@ -64,37 +61,44 @@ func serverLine(name, addr string, port int, options ...string) string {
 	return "    server " + strings.Join(append([]string{name, addr}, options...), " ") + "\n"
 }
 
-// servers returns the lines that lead a listener's port to its instances.
-func (l Listener) servers() string {
-	if l.PrimaryPort > 0 {
-		return l.primary()
-	}
-
+// serving returns the instances that get the listener's clients.
+func (l Listener) serving() []Instance {
 	if serving := lists.Filter(l.Instances, func(i Instance) bool { return !i.Retiring }); len(serving) > 0 {
-		l.Instances = serving
+		return serving
 	}
-	if len(l.Instances) == 1 {
-		return l.single()
-	}
-
-	// After a reload, all instances count as up. Each one that refuses a client costs a try, and is then down.
-	text := fmt.Sprintf("    retries %d\n", 10+len(l.Instances))
-	check := checkConnections
-	if l.rareChecks {
-		check += " inter 30s"
-	}
-
-	for _, i := range l.Instances {
-		text += serverLine(i.Name, i.Addr, i.checkedPort(), check)
-		text += serverLine(i.Name+"-unchecked", i.Addr, i.Port, "backup")
-	}
-	return text + successorLine(l.Address, l.Port, "backup")
+	return l.Instances
 }
 
-// single is servers for one instance. Checks would not change where clients go.
-func (l Listener) single() string {
-	i := l.Instances[0]
-	return l.patience() + serverLine(i.Name, i.Addr, i.Port) + successorLine(l.Address, l.Port)
+// servers returns those of a backend that balances the listener's clients. A single instance has no checks, because they
+// would not change where clients go.
+func (l Listener) servers(c check, options string) (out []Server) {
+	if l.rareChecks {
+		c = rarely
+	}
+	serving := l.serving()
+	for _, i := range serving {
+		if len(serving) > 1 {
+			out = append(out, i.server(i.checkedPort(), c, options))
+		}
+		out = append(out, i.server(i.Port, unchecked, "backup", options))
+	}
+	return out
+}
+
+// balancing returns the settings for these servers. Each instance that refuses a client costs a try, and is then down.
+func (l Listener) balancing() string {
+	return fmt.Sprintf("    retries %d\n", restartSeconds(l.StopGrace)) + successorLine(l.Address, l.Port, "backup")
+}
+
+// connections returns the sections of a listener for TCP, given its start. A single instance has its own backend.
+func (l Listener) connections(start string) []section {
+	single := l.backend() + "-single"
+	start += fmt.Sprintf("    use_backend %[1]s if { nbsrv(%[1]s) eq 1 }\n", single)
+	all := lists.Map(l.serving(), func(i Instance) Server { return i.server(i.Port, unchecked) })
+	return []section{
+		{start + l.balancing(), l.backend(), l.servers(often, "")},
+		{"\nbackend " + single + "\n    balance roundrobin\n" + l.patience(), single, all},
+	}
 }
 
 // restartSeconds returns how long clients wait for an instance. The old one may use its grace period twice: for its
@@ -107,10 +111,7 @@ func restartSeconds(stopGrace int) int {
 // patience returns the lines that let a client wait while the only instance restarts.
 // The time limit of an attempt is also the pause before the next one.
 func (l Listener) patience() string {
-	if l.HTTP { // its clients may open a connection for each request
-		return fmt.Sprintf("    retries %d\n", restartSeconds(l.StopGrace))
-	}
-	return fmt.Sprintf("    timeout connect 100ms\n    retries %d\n", 10*restartSeconds(l.StopGrace))
+	return fmt.Sprintf("    timeout connect 100ms\n    retries %d\n", 10*restartSeconds(l.StopGrace)) + successorLine(l.Address, l.Port)
 }
 
 // manyChecks is the number of checked instances above which a node checks those that work only rarely. Each node would
@@ -159,31 +160,33 @@ func (p Proxy) files(f Front, listeners []Listener, servers Servers) []api.File 
 	}
 
 	rareChecks := countChecks(listeners) > manyChecks
-	var sections strings.Builder
+	scripts := p.scripts(f, listeners)
+	global := httpLimits(listeners, f) + spreadChecks(len(listeners)) + "    setenv DEVCTL_STATE " + p.stateDir() + "\n"
+	for _, script := range scripts {
+		global += "    lua-load " + script.Path + "\n"
+	}
+
+	sections := []section{{text: fmt.Sprintf(preamble, UID, GID, global)}}
 	for _, l := range listeners {
 		l.proxy = p
 		l.rareChecks = rareChecks
-		sections.WriteString(l.section())
+		sections = append(sections, l.sections()...)
 		if l.Certificate != "" && !slices.Contains(certificates, l.certificateFile()) {
 			certificates = append(certificates, l.certificateFile())
 		}
 	}
 	if p == ServicesProxy {
-		sections.WriteString(clientsTable)
+		sections = append(sections, section{text: clientsTable})
 	}
-	sections.WriteString(f.sections() + f.External.sections() + servers.listener(p))
+	sections = append(sections, f.sections()...)
+	sections = append(sections, section{text: f.External.sections() + servers.listener(p)})
 
-	scripts := p.scripts(f, listeners)
-	global := httpLimits(listeners, f) + spreadChecks(rareChecks) + "    setenv DEVCTL_STATE " + p.stateDir() + "\n"
-	for _, script := range scripts {
-		global += "    lua-load " + script.Path + "\n"
-	}
-
-	config := withID(fmt.Sprintf(preamble, UID, GID, global) + sections.String())
+	config, routing := render(sections)
 	config += servers.slots() // they change without a reload
+	routing.Maps = f.maps()
 	main := api.File{Path: p.Config(), Mode: 0o444, Content: config}
-	routes := routesOf(f, listeners, servers).file(p)
-	return slices.Concat([]api.File{main}, certificates, f.files(), p.authorities(config), scripts, []api.File{routes})
+	routes := jsonFile(p.RoutesFile(), routesOf(f, listeners, servers))
+	return slices.Concat([]api.File{main}, certificates, f.files(), p.authorities(config), scripts, routing.files(p), []api.File{routes})
 }
 
 func (p Proxy) scripts(f Front, listeners []Listener) (scripts []api.File) {
@@ -194,14 +197,14 @@ func (p Proxy) scripts(f Front, listeners []Listener) (scripts []api.File) {
 		scripts = append(scripts, answersScript)
 	}
 	if len(f.Sites) > 0 {
-		scripts = append(scripts, requestsScript)
+		scripts = append(scripts, requestsScript, versionsScript)
 	}
 	return scripts
 }
 
-// spreadChecks starts the first checks soon, because a reload forgets which instances are down.
-func spreadChecks(rare bool) string {
-	if rare {
+// spreadChecks starts the first check of a server soon, unless a new process would then open very many connections at once.
+func spreadChecks(listeners int) string {
+	if listeners > manyChecks/2 {
 		return "    max-spread-checks 1s\n"
 	}
 	return "    max-spread-checks 50ms\n"
@@ -240,8 +243,7 @@ defaults
     retries 10
     # If no instance passes its check, each of them is tried: the last check may be older than the instance.
     option allbackups
-    default-server inter 1s fastinter 200ms downinter 200ms fall 2 rise 1
-`
+    default-server ` + checkTimes + "\n"
 
 func (l Listener) backend() string { return fmt.Sprintf("%s-%d", l.Service, l.Port) }
 
@@ -249,19 +251,21 @@ func (l Listener) certificateFile() api.File {
 	return api.File{Path: CertificateFile(l.Service), Mode: 0o400, Content: l.Certificate}
 }
 
-// section returns the listener's part of the configuration.
-func (l Listener) section() string {
+// sections returns the listener's part of the configuration.
+func (l Listener) sections() []section {
 	text := "\nlisten " + l.backend() + "\n" + l.binds() + l.clientRules() + "    balance roundrobin\n"
 	switch {
 	case l.Last > 0:
 		for _, i := range l.Instances {
 			text += serverLine(i.Name, i.Addr, 0)
 		}
-		return text
+		return []section{{text: text}}
+	case l.PrimaryPort > 0:
+		return []section{{text: text + l.primary()}}
 	case l.HTTP:
-		return text + l.requests()
+		return l.requests(text)
 	}
-	return text + l.servers()
+	return l.connections(text)
 }
 
 func (l Listener) binds() (text string) {

@@ -15,14 +15,16 @@ import (
 type SiteStats struct {
 	Servers []SiteServer
 	// OwnErrors counts by service the answers with a status of 5xx that the proxy has sent in place of an instance.
+	// It also has the Failures of deleted servers.
 	OwnErrors map[string]int
 }
 
 // SiteServer is a server of a site, in one of its backends.
 type SiteServer struct {
+	Name    string // with its backend
 	Service string
 	Address string // host:port
-	Checked bool   // the proxy checks it, or follows the check of another one
+	Checked bool   // the proxy checks it, and has not removed it
 	Down    bool
 	// Silent means that it is down because its check gets no answer. One that refuses connections has answered.
 	Silent   bool
@@ -33,7 +35,7 @@ type SiteServer struct {
 
 // AskSiteStats asks the HAProxy in front of the services. sock is the socket of its master process.
 func AskSiteStats(ctx context.Context, sock string) (SiteStats, error) {
-	rows, err := askStats(ctx, sock, "-1 6 -1 no-maint") // backends and servers
+	rows, err := askStats(ctx, sock, "-1 6 -1") // backends and servers
 	if err != nil {
 		return SiteStats{}, err
 	}
@@ -101,9 +103,10 @@ func (r statRow) siteServer() SiteServer {
 	unreachable := strings.HasSuffix(check, "L4CON") && !strings.Contains(r.text("last_chk"), "refused")
 	down := strings.HasPrefix(r.text("status"), "DOWN")
 	return SiteServer{
+		Name:     r.fields[0] + "/" + r.text("svname"),
 		Service:  r.service(),
 		Address:  r.text("addr"),
-		Checked:  r.text("status") != "no check",
+		Checked:  r.text("status") != "no check" && r.text("status") != "MAINT",
 		Down:     down,
 		Silent:   down && (unreachable || strings.HasSuffix(check, "L4TOUT")),
 		Downs:    r.sum("chkdown"),

@@ -36,18 +36,18 @@ const restoreCookie = `    http-request add-header cookie %[req.fhdr(` + carried
     http-request del-header ` + carriedCookie + `
 `
 
-// serverLine returns the line of an instance that only gets requests while it is ready.
-func (s Site) serverLine(i Instance, check string) string {
-	if s.Front.Sticky {
-		check += " cookie " + i.cookieValue()
+// cookieOf returns the option of a server that the cookie can name.
+func (s Site) cookieOf(i Instance) string {
+	if !s.Front.Sticky {
+		return ""
 	}
-	return serverLine(i.Name, i.Addr, i.checkedPort(), check)
+	return "cookie " + i.cookieValue()
 }
 
-// visitorsOf returns the ACL with this name, which matches the requests whose cookie names one of the instances.
-func (s Site) visitorsOf(name string, instances []Instance) (rules string) {
-	for _, i := range instances {
-		rules += fmt.Sprintf("    acl %s req.cook(%s) -m str %s\n", name, s.cookieName(), i.cookieValue())
+// visitorACLs returns the conditions new_visitor and old_visitor, which match by the version of the cookie's instance.
+func (s Site) visitorACLs() (rules string) {
+	for _, v := range versions {
+		rules += fmt.Sprintf("    acl %[1]s_visitor req.cook(%[2]s),map(%[3]s) -m str %[1]s\n", v, s.cookieName(), releasesFile)
 	}
 	return rules
 }

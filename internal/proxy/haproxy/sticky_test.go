@@ -92,9 +92,8 @@ func TestVisitorsStayDuringRelease(t *testing.T) {
 		t.Fatalf("new visitors are not balanced: %v", visitors)
 	}
 
-	front.reload(t, stickyFront(1, before.outdated(), after.Instance))
+	front.change(t, stickyFront(1, before.outdated(), after.Instance))
 	c := visitors["200 v1-a"]
-	c.CloseIdleConnections()
 	staysAt(t, c, "200 v2-a")
 	visit(c, "https://a.test/app-v1.js")
 	if got := answer(c, "POST", "https://a.test/", ""); got != "200 v2-a" {

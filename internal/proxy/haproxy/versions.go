@@ -1,10 +1,12 @@
 package haproxy
 
 import (
+	_ "embed"
 	"fmt"
 	"slices"
 	"strings"
 
+	"devctl/api"
 	"devctl/internal/base/lists"
 )
 
@@ -20,6 +22,13 @@ const (
 	oldVersion version = "old"
 )
 
+var versions = []version{newVersion, oldVersion}
+
+//go:embed versions.lua
+var versionsText string
+
+var versionsScript = api.File{Path: ServicesProxy.file("versions.lua"), Mode: 0o444, Content: versionsText}
+
 // VersionSockets is the start of the addresses at which HAProxy connects to itself. Only one HAProxy in a network
 // namespace can have them.
 const VersionSockets = "abns@devctl-version-"
@@ -29,15 +38,15 @@ const successorSocket = VersionSockets + successor
 
 func (v version) address() string { return VersionSockets + string(v) }
 
-func (v version) other() version {
-	if v == newVersion {
+func (i Instance) version() version {
+	if i.Outdated {
 		return oldVersion
 	}
 	return newVersion
 }
 
 func (s Site) instancesOf(v version) []Instance {
-	return lists.Filter(s.Instances, func(i Instance) bool { return i.Outdated == (v == oldVersion) })
+	return lists.Filter(s.Instances, func(i Instance) bool { return i.version() == v })
 }
 
 func (s Site) hasTwoVersions() bool {
@@ -61,22 +70,52 @@ func (f Front) countStarting() (count int) {
 	return count
 }
 
-// upgradeRule keeps WebSockets from passing HAProxy twice. They would hold twice the connections for hours.
-func (f Front) upgradeRule() string {
-	if len(f.releasing()) == 0 {
-		return ""
+// releasesFile is the map with an entry for each site that serves two versions. See releases.
+var releasesFile = ServicesProxy.file("releases.map")
+
+const inRelease = "{ var(txn.release) -m found }"
+
+// The backends for the first pass. When the old version retires, the command has returned, and a smoke test must see
+// the errors of the new one.
+const (
+	bothServe  = "release"
+	oldRetires = "retiring"
+)
+
+// releases returns the entries of the releasesFile. That of a site has its backend for the first pass, the number of
+// ready instances with which the new version is complete, and the shares of the new and the old version. The cookies of
+// a sticky site lead to their versions.
+//
+// The versions share the requests by their sizes, so the first new instance is not overloaded. The new one gets all of
+// them before the last old instance stops, because the pages of that one still need it for their files.
+func (f Front) releases() map[string]string {
+	entries := map[string]string{}
+	for _, s := range f.releasing() {
+		old := s.instancesOf(oldVersion)
+		backend := oldRetires
+		if slices.ContainsFunc(old, func(i Instance) bool { return !i.Retiring }) {
+			backend = bothServe
+		}
+		needed := max(len(s.instancesOf(newVersion)), s.Replicas-1) // an instance that stops first is old until it is replaced
+		entries[s.backend()] = fmt.Sprintf("%s:%d:%d:%d", backend, needed, max(s.Replicas-len(old), 1), len(old))
+
+		for _, v := range versions {
+			for _, i := range s.instancesOf(v) {
+				if s.Front.Sticky {
+					entries[i.cookieValue()] = string(v)
+				}
+			}
+		}
 	}
-	return "    use_backend %[var(txn.site)] if { req.hdr(upgrade) -m found }\n"
+	return entries
 }
 
-// versionsFrontend returns the start of the second pass. It also exists outside releases, because the processes from
-// before a reload still connect to it.
+// upgradeRule keeps WebSockets from passing HAProxy twice. They would hold twice the connections for hours.
+const upgradeRule = "    use_backend %[var(txn.site)] if " + inRelease + " { req.hdr(upgrade) -m found }\n"
+
+// versionsFrontend returns the start of the second pass, which leaves repeats to the first one. The processes from before
+// a reload also pass their requests on to it. These may still be sent to the other version.
 func (f Front) versionsFrontend() string {
-	var rules []string
-	for _, s := range f.releasing() {
-		const rule = "    use_backend %s if { var(txn.site) -m str %s } !{ so_name -m str " + successor + " }\n"
-		rules = append(rules, fmt.Sprintf(rule, s.backendOf("%[so_name]"), s.backend()))
-	}
 	return fmt.Sprintf(`
 frontend _front.versions
     bind %s name %s
@@ -84,24 +123,12 @@ frontend _front.versions
     bind %s name %s
     mode http
     option accept-invalid-http-request
-%s    http-request set-var(req.path) path
-%s%s%s`, newVersion.address(), newVersion, oldVersion.address(), oldVersion, successorSocket, successor,
-		setHost+restoreCookie, f.lookup()+f.retryRule()+f.Admission.Recheck, strings.Join(lists.Union(rules), ""), chooseBackend)
-}
-
-// retryRule leaves repeats to the first pass. But a process from before a release does not know the other version, so
-// the requests that it passes on may still be sent there.
-func (f Front) retryRule() string {
-	const rule = "    http-request disable-l7-retry"
-	backends := lists.Union(lists.Map(f.releasing(), Site.backend))
-	if len(backends) == 0 {
-		return rule + "\n"
-	}
-	var b strings.Builder
-	for _, backend := range backends {
-		fmt.Fprintf(&b, "    acl in_release var(txn.site) -m str %s\n", backend)
-	}
-	return b.String() + rule + " unless in_release { so_name -m str " + successor + " }\n"
+    acl passed_on so_name -m str %[6]s
+%[7]s    http-request set-var(req.path) path
+%[8]s    http-request disable-l7-retry unless passed_on %[9]s
+%[10]s    use_backend %%[var(txn.site)].version.%%[so_name] if !passed_on %[9]s
+%[11]s`, newVersion.address(), newVersion, oldVersion.address(), oldVersion, successorSocket, successor,
+		setHost+restoreCookie, f.lookup(), inRelease, f.Admission.Recheck, chooseBackend)
 }
 
 // Many apps answer each unknown path with their start page. For a script or a style, that counts as status 404 until
@@ -118,87 +145,65 @@ const (
 `
 )
 
-// maxWeight is HAProxy's limit for the weight of a server.
-const maxWeight = 256
-
-// chooseVersion returns the rest of the backend for the first pass. The second one never repeats a request: it
-// answers with status 502, or closes the connection. The other version also gets a request that fails, so that visitors
-// still get their pages until a broken release is rolled back.
-//
-// The versions share the requests by their sizes, so the first new instance is not overloaded. The new one gets all of
-// them before the last old instance stops, because the pages of that one still need it for their files.
-func (s Site) chooseVersion() string {
-	var b strings.Builder
-	b.WriteString(ownConnection + "    retries 1\n    retry-on " + s.retried() + "\n" + showStartPage)
-	b.WriteString(s.versionACLs())
-	b.WriteString("    use-server old unless new_ready\n    use-server new if !old_ready || !new_incomplete\n")
-	if s.Front.Sticky {
-		b.WriteString("    use-server old if old_visitor\n    use-server new if new_visitor\n")
-	}
-	old := len(s.instancesOf(oldVersion))
-	weight := func(instances int) string { return fmt.Sprint("weight ", min(max(instances, 1), maxWeight)) }
-	b.WriteString(serverLine(string(newVersion), newVersion.address(), 0, weight(s.Replicas-old)))
-	b.WriteString(serverLine(string(oldVersion), oldVersion.address(), 0, weight(old)))
-	return b.String()
-}
-
-// retried returns the failures that the other version gets. When the old one retires, the command has returned, and a
-// smoke test must see the errors of the new one.
-func (s Site) retried() string {
+// releaseBackends returns the backends of both passes. They only get requests during a release.
+func (s Site) releaseBackends() []section {
 	const missing = "conn-failure empty-response 404"
-	if !slices.ContainsFunc(s.instancesOf(oldVersion), func(i Instance) bool { return !i.Retiring }) {
-		return missing
+	return []section{
+		{text: s.chooseVersion(bothServe, missing+" 500 502 503") + s.chooseVersion(oldRetires, missing)},
+		s.chooseInstance(newVersion),
+		s.chooseInstance(oldVersion),
 	}
-	return missing + " 500 502 503"
 }
 
-// versionACLs returns the conditions new_ready, old_ready and new_incomplete. A sticky site also gets new_visitor and
-// old_visitor.
-func (s Site) versionACLs() string {
+// chooseVersion returns a backend for the first pass. The second one never repeats a request: it answers with status
+// 502, or closes the connection. The other version gets the requests with the retried failures, so that visitors still
+// get their pages until a broken release is rolled back.
+func (s Site) chooseVersion(name, retried string) string {
 	var b strings.Builder
-	for _, v := range []version{newVersion, oldVersion} {
-		for _, i := range s.instancesOf(v) {
-			isUp := fmt.Sprintf("srv_is_up(%s/%s)", s.backendOf(v), i.Name)
-			fmt.Fprintf(&b, "    acl %s_ready %s\n", v, isUp)
-			if v == newVersion {
-				fmt.Fprintf(&b, "    acl new_incomplete %s,not -m bool\n", isUp)
-			}
-		}
-		if s.Front.Sticky {
-			b.WriteString(s.visitorsOf(string(v)+"_visitor", s.instancesOf(v)))
-		}
+	b.WriteString(s.forVisitors("."+name) + ownConnection.settings)
+	b.WriteString("    option abortonclose\n    retries 1\n    retry-on " + retried + "\n" + showStartPage)
+	b.WriteString("    http-request set-var(txn.serving) lua.serving\n")
+	b.WriteString("    use-server %[var(txn.serving)] unless { var(txn.serving) -m str both }\n")
+	if s.Front.Sticky {
+		b.WriteString(s.visitorACLs() + "    use-server old if old_visitor\n    use-server new if new_visitor\n")
 	}
-	if len(s.instancesOf(newVersion)) < s.Replicas-1 { // an instance that stops first is old until it is replaced
-		b.WriteString("    acl new_incomplete always_true\n")
+	b.WriteString("    use-server %[lua.next_version] if TRUE\n")
+	for _, v := range versions {
+		b.WriteString(serverLine(string(v), v.address(), 0))
 	}
 	return b.String()
 }
 
-// chooseInstance returns the backend for the second pass. While none of its instances is ready, it uses the others.
-func (s Site) chooseInstance(v version) string {
+// chooseInstance returns a backend for the second pass. While none of its instances is ready, it uses the others. It keeps
+// these after a release, for the requests that still wait in it.
+func (s Site) chooseInstance(v version) section {
+	use := s.using(sharedConnections)
 	var b strings.Builder
-	b.WriteString(backendStart(s.backendOf(v)) + s.toInstances(sharedConnections) + s.unavailable() + hideStartPage)
+	b.WriteString(backendStart(s.backendOf(v)) + s.toInstances(use) + s.unavailable() + hideStartPage)
 	if s.Compress {
 		b.WriteString(awaitAnswer + compressText)
 	}
 	if s.Front.Sticky { // a file from the other version does not move a visitor
-		b.WriteString(s.versionACLs())
+		b.WriteString(s.visitorACLs())
 		if v == newVersion {
-			b.WriteString("    ignore-persist if old_visitor new_incomplete\n")
+			b.WriteString("    ignore-persist if old_visitor !{ lua.serving -m str new }\n")
 		} else {
 			b.WriteString("    ignore-persist if new_visitor\n")
 		}
 	}
 
-	check := checkConnections
+	eagerness := ""
 	if v == newVersion && s.eagerChecks {
-		check += " downinter 20ms"
+		eagerness = "downinter 20ms"
 	}
-	for _, i := range s.instancesOf(v) {
-		b.WriteString(s.serverLine(i, check))
+	var servers []Server
+	releasing := s.hasTwoVersions()
+	for _, i := range s.Instances {
+		if releasing && i.version() == v {
+			servers = append(servers, i.server(i.checkedPort(), often, use.options, eagerness, s.cookieOf(i)))
+		} else {
+			servers = append(servers, i.server(i.checkedPort(), unchecked, use.options, keepsNone))
+		}
 	}
-	for _, i := range s.instancesOf(v.other()) {
-		b.WriteString(serverLine(i.Name, i.Addr, i.checkedPort(), "backup max-reuse 0"))
-	}
-	return b.String()
+	return section{b.String(), s.backendOf(v), servers}
 }

@@ -138,7 +138,7 @@ func TestBothVersionsKeepTheirFiles(t *testing.T) {
 	}
 }
 
-// awaitNoIdleConnections waits until HAProxy has seen the end of its connections to BACKEND/SERVER. Before that, a
+// awaitNoIdleConnections waits until HAProxy has seen the end of its connections to BACKEND/INSTANCE. Before that, a
 // request may still be sent on one.
 func (r *runningFront) awaitNoIdleConnections(t *testing.T, server string) {
 	t.Helper()
@@ -147,7 +147,7 @@ func (r *runningFront) awaitNoIdleConnections(t *testing.T, server string) {
 		header, _, _ := strings.Cut(strings.TrimPrefix(table, "# "), "\n")
 		column := slices.Index(strings.Fields(header), "idle_cur")
 		for line := range strings.Lines(table) {
-			if row := strings.Fields(line); column > 0 && len(row) > column && row[0] == server && row[column] == "0" {
+			if row := strings.Fields(line); column > 0 && len(row) > column && instanceOf(row[0]) == server && row[column] == "0" {
 				return nil
 			}
 		}

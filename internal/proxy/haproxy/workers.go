@@ -199,7 +199,5 @@ const passOn = "    use-server " + successor + " if { stopping }\n"
 // Worker returns the ID of the newest worker process, or "" if the master at sock does not answer.
 func Worker(ctx context.Context, sock string) string {
 	info, _ := ask(ctx, sock, "@1 show info;quit") // it is empty during a reload
-	_, rest, _ := strings.Cut(info, "\nPid: ")
-	pid, _, _ := strings.Cut(rest, "\n")
-	return pid
+	return restOfLine(info, "\nPid: ")
 }

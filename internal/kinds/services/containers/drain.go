@@ -3,9 +3,11 @@ package containers
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -36,19 +38,37 @@ func drain(ctx context.Context, c kind.Call) error {
 		return err
 	}
 	limit, _ := time.ParseDuration(c.Getenv(units.DrainVariable)) // 0 if it is not set
-	return waitDrained(ctx, pid, max(limit, drainTime), routes.DrainOf(c.Args[0], string(drains)))
+	return waitDrained(ctx, pid, max(limit, drainTime), routes.DrainOf(c.Args[0], string(drains)), streamsOf(ctx, c, pid))
 }
 
-// waitDrained gives all connections of a container some time, and those at the ports of its hosts their own.
-func waitDrained(ctx context.Context, pid string, limit time.Duration, hosts routes.Drain) error {
+// waitDrained gives all connections of a container some time, and those at the ports of its hosts their own. Waiting
+// would not end the streams of these clients, but the signal does.
+func waitDrained(ctx context.Context, pid string, limit time.Duration, hosts routes.Drain, streams map[netip.AddrPort]bool) error {
 	end := time.Now().Add(time.Duration(hosts.Seconds) * time.Second)
-	fromOutside := func(s sockets.Socket) bool { return !s.Local.Addr().IsLoopback() }
-	if err := waitIdle(ctx, pid, limit, fromOutside); err != nil {
+	counts := func(s sockets.Socket) bool {
+		return !s.Local.Addr().IsLoopback() && !streams[netip.AddrPortFrom(s.Remote, s.RemotePort)]
+	}
+	if err := waitIdle(ctx, pid, limit, counts); err != nil {
 		return err
 	}
 	return waitIdle(ctx, pid, time.Until(end), func(s sockets.Socket) bool {
-		return fromOutside(s) && slices.Contains(hosts.Ports, int(s.Local.Port()))
+		return counts(s) && slices.Contains(hosts.Ports, int(s.Local.Port()))
 	})
+}
+
+// streamsOf returns the clients whose connections a proxy has marked as WebSockets or event streams. A container's
+// sockets keep that mark, see package mesh. In doubt, a connection is an ordinary request.
+func streamsOf(ctx context.Context, c kind.Call, pid string) map[netip.AddrPort]bool {
+	table, _ := c.Output(ctx, "nsenter", "--net", "--target="+pid, "ss", "--tcp", "--numeric", "--no-header", "--oneline", "--tos")
+	streams := map[netip.AddrPort]bool{}
+	for line := range strings.Lines(table) {
+		const peer = 4 // after the state, two queues and the local address
+		if fields := strings.Fields(line); slices.Index(fields, "tos:"+routes.StreamTOS) > peer {
+			client, _ := netip.ParseAddrPort(fields[peer]) // an invalid one matches no socket
+			streams[netip.AddrPortFrom(client.Addr().Unmap(), client.Port())] = true
+		}
+	}
+	return streams
 }
 
 // containerProcess returns the ID of the first process in the unit's container. It is the child of the unit's main

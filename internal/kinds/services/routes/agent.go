@@ -21,11 +21,11 @@ var Kind = kind.Kind{
 	Health: kind.Health{Status: status},
 	Agent: kind.Agent{
 		Roles:   []api.Role{api.RoleWorker},
-		Run:     nodeRouter.run,
+		Run:     runAgent,
 		Probe:   probe,
 		Measure: measure,
 		Renews:  renews,
-		Renew:   nodeRouter.renew,
+		Renew:   renew,
 	},
 	Commands: []kind.Command{
 		relayCommand,
@@ -35,6 +35,14 @@ var Kind = kind.Kind{
 }
 
 var nodeRouter router
+
+// runAgent keeps the node's proxies in step with their files and the Sentinels, until ctx ends.
+func runAgent(ctx context.Context, n kind.Node) error {
+	var following sync.WaitGroup
+	defer following.Wait()
+	following.Go(func() { followInstances(ctx, n) })
+	return nodeRouter.run(ctx, n)
+}
 
 // endpointPorts lets the proxies reach the load balancers. See toEndpoint.
 func endpointPorts(d api.Deployment) []kind.Port {
@@ -69,25 +77,6 @@ func probe(_ api.Identity, a api.Assignment) liveness.Probe {
 	if p, found := proxyOf(a.Unit); found {
 		return p.Probe()
 	}
-	return nil
-}
-
-// renews reports whether two versions of a proxy's file only differ in routes or Sentinels.
-func renews(a api.Assignment, before string, after api.File) bool {
-	p, found := proxyOf(a.Unit)
-	switch {
-	case !found:
-		return false
-	case after.Path == p.Config():
-		id := haproxy.ConfigID(after.Content)
-		return before == after.Content || id != "" && id == haproxy.ConfigID(before)
-	}
-	return before == after.Content || after.Path == p.RoutesFile() || after.Path == sentinel.SentinelsPath
-}
-
-// renew gives the proxies their new routes.
-func (r *router) renew(ctx context.Context, _ kind.Node, _ api.Assignment, _ []api.File) error {
-	_, _ = r.lead(ctx, nil) // if one does not answer, run does this later
 	return nil
 }
 

@@ -39,8 +39,8 @@ type sample struct {
 // instanceAnswers is what a proxy has got from one instance.
 type instanceAnswers struct {
 	service string
-	total   tally // the proxy's counters
-	downs   int
+	added   tally // since the last look
+	wasDown bool  // since then
 	up      bool
 	latest  []sample // the fewest that have minAnswers
 }
@@ -56,16 +56,11 @@ func sum(samples []sample) (all tally) {
 // after returns the instance with the samples that it had before, and a new one. An instance that was down starts
 // without any, because it may be another version.
 func (i instanceAnswers) after(before instanceAnswers, now time.Time) instanceAnswers {
-	if i.downs > before.downs {
+	if i.wasDown {
 		return i
 	}
-	added := tally{i.total.answers - before.total.answers, i.total.failures - before.total.failures}
-	if added.failures < 0 || added.answers < added.failures { // a reload has reset the counters
-		added = i.total
-	}
-
 	i.latest = slices.DeleteFunc(before.latest, func(s sample) bool { return now.Sub(s.at) > answerAge })
-	return i.with(sample{added, now})
+	return i.with(sample{i.added, now})
 }
 
 // with returns the instance with one more sample.
@@ -89,15 +84,25 @@ func (i instanceAnswers) last() sample {
 
 // answerWatch finds the failing services in the counters of a proxy. The zero value is ready for use.
 type answerWatch struct {
-	instances    map[string]instanceAnswers // by address
-	ownErrors    map[string]int             // by service
-	failingSince map[string]time.Time       // by service
+	servers      map[string]haproxy.SiteServer // by name
+	instances    map[string]instanceAnswers    // by address
+	ownErrors    map[string]int                // by service
+	failingSince map[string]time.Time          // by service
 }
 
 // observe takes the proxy's latest counters. The first ones do not count, because their age is unknown.
 func (w *answerWatch) observe(stats haproxy.SiteStats, now time.Time) {
-	instances := countByInstance(stats.Servers)
+	servers := map[string]haproxy.SiteServer{}
+	for _, s := range stats.Servers {
+		servers[s.Name] = s
+	}
+	instances := countByInstance(stats.Servers, w.servers)
 	if w.instances != nil {
+		for name, s := range w.servers {
+			if _, stays := servers[name]; !stays {
+				w.ownErrors[s.Service] += s.Failures // they now look like the proxy's own
+			}
+		}
 		for address, i := range instances {
 			instances[address] = i.after(w.instances[address], now)
 		}
@@ -105,8 +110,10 @@ func (w *answerWatch) observe(stats haproxy.SiteStats, now time.Time) {
 			blame(instances, service, count-w.ownErrors[service], now)
 		}
 	}
+	w.servers = servers
 	w.instances = instances
-	w.ownErrors = stats.OwnErrors
+	w.ownErrors = map[string]int{}
+	maps.Copy(w.ownErrors, stats.OwnErrors)
 
 	failingSince := map[string]time.Time{}
 	for service, latest := range w.byService() {
@@ -135,8 +142,8 @@ func blame(instances map[string]instanceAnswers, service string, errors int, now
 	}
 }
 
-// countByInstance adds the counters of all backends. It leaves out the servers that only repeat an instance.
-func countByInstance(servers []haproxy.SiteServer) map[string]instanceAnswers {
+// countByInstance adds what all backends have counted since the last look. It leaves out the servers that only repeat an instance.
+func countByInstance(servers []haproxy.SiteServer, last map[string]haproxy.SiteServer) map[string]instanceAnswers {
 	instances := map[string]instanceAnswers{}
 	for _, s := range servers {
 		if s.Checked {
@@ -146,13 +153,23 @@ func countByInstance(servers []haproxy.SiteServer) map[string]instanceAnswers {
 
 	for _, s := range servers {
 		if i, found := instances[s.Address]; found {
-			i.total = i.total.plus(tally{s.Answers, s.Failures})
-			i.downs += s.Downs
+			before := last[s.Name]
+			i.added = i.added.plus(addedTo(s, before))
+			i.wasDown = i.wasDown || s.Checked && before.Checked && s.Downs > before.Downs
 			i.up = i.up || s.Checked && !s.Down
 			instances[s.Address] = i
 		}
 	}
 	return instances
+}
+
+// addedTo returns the answers that a server has given since an earlier look.
+func addedTo(s, before haproxy.SiteServer) tally {
+	added := tally{s.Answers - before.Answers, s.Failures - before.Failures}
+	if added.failures < 0 || added.answers < added.failures { // a reload has reset the counters
+		return tally{s.Answers, s.Failures}
+	}
+	return added
 }
 
 // byService returns the latest answers of each service.

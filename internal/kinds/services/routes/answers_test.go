@@ -88,11 +88,25 @@ func TestOneBrokenInstanceOfTwo(t *testing.T) {
 	now := time.Now()
 	for second := range 20 {
 		w.observe(haproxy.SiteStats{Servers: []haproxy.SiteServer{
-			{Service: "web", Address: "10.0.0.1:1", Checked: true, Answers: second, Failures: second},
-			{Service: "web", Address: "10.0.0.2:1", Checked: true, Answers: second},
+			{Name: "broken", Service: "web", Address: "10.0.0.1:1", Checked: true, Answers: second, Failures: second},
+			{Name: "good", Service: "web", Address: "10.0.0.2:1", Checked: true, Answers: second},
 		}}, now.Add(time.Duration(second)*time.Second))
 	}
 	if failing, _ := w.failing(now.Add(20 * time.Second)); len(failing) > 0 {
 		t.Errorf("%q are failing", failing)
+	}
+}
+
+// TestRemovedInstanceLeavesNoErrors rolls a broken release back. The proxy's counters keep its errors.
+func TestRemovedInstanceLeavesNoErrors(t *testing.T) {
+	t.Parallel()
+	good := haproxy.SiteServer{Name: "good", Service: "web", Address: "10.0.0.1:1", Checked: true}
+	broken := haproxy.SiteServer{Name: "broken", Service: "web", Address: "10.0.0.2:1", Checked: true, Answers: 50, Failures: 50}
+	var w answerWatch
+	now := time.Now()
+	w.observe(haproxy.SiteStats{Servers: []haproxy.SiteServer{good, broken}}, now)
+	w.observe(haproxy.SiteStats{Servers: []haproxy.SiteServer{good}, OwnErrors: map[string]int{"web": 50}}, now)
+	if failing, lastFailed := w.failing(now); len(failing)+len(lastFailed) > 0 {
+		t.Errorf("%q are failing, and the last answers of %q have failed", failing, lastFailed)
 	}
 }

@@ -38,6 +38,7 @@ func frontOf(d api.Target, all []haproxy.Listener, outdated map[string]bool) hap
 			wanted.Port = s.PortOf(wanted)
 			site := haproxy.Site{Site: wanted, Service: s.Name, StopGrace: s.StopGrace, Front: s.Front}
 			site.Compress = compress
+			site.HTTP2 = slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.Target == wanted.Port && p.HTTP2 })
 			site.Replicas = s.Instances
 			site.Databases = databasePorts(d, s)
 			if !s.Control.Stopped { // visitors must not wait for an instance that stops for good
@@ -56,7 +57,6 @@ func withInstances(site haproxy.Site, all []haproxy.Listener, outdated map[strin
 		return site
 	}
 
-	site.HTTP2 = listener.HTTP2
 	site.Instances = slices.Clone(listener.Instances)
 	for n, i := range site.Instances {
 		site.Instances[n].Outdated = outdated[i.Name]

@@ -16,6 +16,9 @@ import (
 // PauseTable has the rules that let clients wait while this node's proxy restarts.
 const PauseTable = haproxy.PauseTable
 
+// StreamTOS marks the connections of WebSockets and event streams to instances.
+const StreamTOS = haproxy.StreamTOS
+
 // AddressMoves reports whether this node takes turns with others in having the endpoint's address.
 func AddressMoves() bool {
 	_, err := os.Stat(keepalived.ConfigFile)

@@ -13,7 +13,6 @@ import (
 	"devctl/internal/base/backoff"
 	"devctl/internal/base/lists"
 	"devctl/internal/kinds/kind"
-	"devctl/internal/proxy/haproxy"
 	"devctl/units"
 )
 
@@ -99,20 +98,3 @@ func (s solver) Wait(ctx context.Context, c acme.Challenge) error {
 
 // CleanUp leaves the token, because the next order replaces it.
 func (solver) CleanUp(context.Context, acme.Challenge) error { return nil }
-
-// renews spares the proxy a reload if only the tokens have changed.
-func renews(a api.Assignment, before string, after api.File) bool {
-	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == haproxy.TokensFile)
-}
-
-// renew gives the running proxy its tokens.
-func renew(ctx context.Context, n kind.Node, a api.Assignment, files []api.File) error {
-	tokens, found := lists.Find(files, func(f api.File) bool { return f.Path == haproxy.TokensFile })
-	if !found {
-		return nil
-	}
-	if haproxy.SetPatterns(ctx, api.ServicesProxySocket, tokens.Path, strings.Fields(tokens.Content)) != nil {
-		return n.Reload(ctx, a.Unit) // it is starting or reloading, and may have read the old file
-	}
-	return nil
-}

@@ -20,7 +20,7 @@ var Kind = kind.Kind{
 	Spec:      kind.Spec{Settings: settings, Ports: ports},
 	Admission: kind.Admission{Obstacles: obstacles},
 	Health:    kind.Health{Status: status, Conditions: conditions, Metrics: metrics},
-	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent, Renews: renews, Renew: renew},
+	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent},
 	Archives:  archives,
 }
 

@@ -38,11 +38,3 @@ func follow(ctx context.Context, n kind.Node) error {
 	}
 	return haproxy.SetPatterns(ctx, api.ServicesProxySocket, sso.SessionsFile, strings.Fields(valid))
 }
-
-// renews spares the proxy a reload if only the sessions have changed.
-func renews(a api.Assignment, before string, after api.File) bool {
-	return a.Service == api.ServiceProxy && (before == after.Content || after.Path == sso.SessionsFile)
-}
-
-// renew does nothing, because runAgent has given the proxy these sessions or later ones.
-func renew(context.Context, kind.Node, api.Assignment, []api.File) error { return nil }

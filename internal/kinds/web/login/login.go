@@ -18,7 +18,7 @@ var Kind = kind.Kind{
 	Spec:      kind.Spec{Settings: slices.Concat(settings, consoleSettings), Ports: ports},
 	Admission: kind.Admission{Obstacles: obstacles},
 	Health:    kind.Health{Status: status},
-	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent, Renews: renews, Renew: renew},
+	Agent:     kind.Agent{Roles: []api.Role{api.RoleWorker}, Run: runAgent},
 }
 
 // Keys in the spec.
