@@ -50,6 +50,7 @@ var harmlessRoutes = map[string][]string{
 		api.PathDeployment, api.PathServices, api.PathEnvironments, api.PathMark, api.PathWorkers, api.PathDrain,
 		api.PathVolume, api.PathVolumeMove, api.PathBackupWrappedKey, api.PathSilences, api.PathPostgres,
 		api.PathPostgresPrimary, api.PathRedis, api.PathRedisPrimary, api.PathBackupKey, api.PathTurn, api.PathPause,
+		api.PathMaintenanceMode,
 	},
 	"DELETE": {api.PathAccess, api.PathMaintenance, api.PathSilences, api.PathGrown, api.PathTurn},
 }

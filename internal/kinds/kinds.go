@@ -31,6 +31,7 @@ import (
 	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/kinds/web/login"
+	"devctl/internal/kinds/web/maintenancemode"
 	"devctl/units"
 )
 
@@ -48,6 +49,7 @@ var All = []kind.Kind{
 	dnsrecords.Kind,
 	externalbalancer.Kind,
 	login.Kind,
+	maintenancemode.Kind,
 	redishost.Kind,
 	redisservers.Kind,
 	valkey.Kind,

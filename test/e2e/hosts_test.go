@@ -86,6 +86,7 @@ func TestHosts(t *testing.T) {
 	s.step(t, "an instance that visitors cannot reach is not ready", unreachableInstance)
 	s.step(t, "a restart lets slow requests finish", slowRequestsFinish)
 	s.step(t, "releases reload no proxy, and wait for no WebSocket", releasesKeepSockets)
+	s.step(t, "maintenance mode lasts through a deploy", maintenanceMode)
 	s.step(t, "the URLs of an environment answer at once", environmentAnswers)
 	s.step(t, "a wildcard has the user's certificate", ownCertificate)
 	s.step(t, "a version that never serves is rolled back", badReleases)

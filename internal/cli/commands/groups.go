@@ -49,6 +49,7 @@ func addCommands(root *cobra.Command, sess *session.Session) {
 		deploycmd.NewHistoryCommand(sess),
 		deploycmd.NewRollbackCommand(sess),
 		service,
+		deploycmd.NewMaintenanceCommand(sess),
 		nodecmd.NewRunCommand(sess),
 		nodecmd.NewExecCommand(sess),
 		secretcmd.NewSecretsCommand(sess),

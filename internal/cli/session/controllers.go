@@ -19,6 +19,8 @@ import (
 type Cluster interface {
 	ops.Controllers
 	AlarmAPI
+	SetMaintenanceMode(ctx context.Context, req api.MaintenanceModeRequest) (api.MaintenanceMode, error)
+	MaintenanceMode(ctx context.Context) (api.MaintenanceMode, error)
 	Mark(ctx context.Context, req api.MarkRequest) error
 	Logs(ctx context.Context, req api.LogsRequest, w io.Writer) error
 	Forward(ctx context.Context, to api.ForwardRequest) (io.ReadWriteCloser, error)

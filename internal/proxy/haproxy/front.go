@@ -19,6 +19,7 @@ type Front struct {
 	Trusted      []string // as in a Listener
 	Admission    Admission
 	External     External
+	Maintenance  Maintenance
 }
 
 // Site is a site with the instances that serve it. Its Port is set.
@@ -179,8 +180,8 @@ backend _front.unknown
     mode http
     http-request return status 404 content-type text/plain string "No service has this address.\n"
 `, api.HashOf(f.routes()+f.guardedRoutes()), api.HTTPPort, api.HTTPSPort, certificatesFile, ownAnswers, f.lookup(),
-		f.forwarded(), f.Admission.Rules+upgradeRule, chooseBackend, requestLog+f.clientRules(), idleTimeout, setHost)
-	sections := []section{{text: frontend + f.versionsFrontend()}}
+		f.forwarded()+maintenanceRules, f.Admission.Rules+toMaintenance+upgradeRule, chooseBackend, requestLog+f.clientRules(), idleTimeout, setHost)
+	sections := []section{{text: frontend + f.maintenanceBackend() + f.versionsFrontend()}}
 
 	eagerChecks := f.countStarting() <= fewStarting
 	written := map[string]bool{}
@@ -199,7 +200,7 @@ func (f Front) maps() map[string]map[string]string {
 	if len(f.Sites) == 0 {
 		return nil
 	}
-	return map[string]map[string]string{releasesFile: f.releases()}
+	return map[string]map[string]string{releasesFile: f.releases(), maintenanceFile: f.Maintenance.entries()}
 }
 
 // lookup returns the rules that set txn.site, txn.service and txn.release. Wildcards get the requests that no other site takes, and

@@ -26,13 +26,17 @@ func (p Proxy) RoutingFile() string { return p.file("instances.json") }
 // files returns the routing's own file, and those of its maps.
 func (r Routing) files(p Proxy) (out []api.File) {
 	for _, path := range slices.Sorted(maps.Keys(r.Maps)) {
-		var b strings.Builder
-		for _, key := range slices.Sorted(maps.Keys(r.Maps[path])) {
-			fmt.Fprintln(&b, key, r.Maps[path][key])
-		}
-		out = append(out, api.File{Path: path, Mode: 0o444, Content: b.String()})
+		out = append(out, mapFile(path, r.Maps[path]))
 	}
 	return append(out, jsonFile(p.RoutingFile(), r))
+}
+
+func mapFile(path string, entries map[string]string) api.File {
+	var b strings.Builder
+	for _, key := range slices.Sorted(maps.Keys(entries)) {
+		fmt.Fprintln(&b, key, entries[key])
+	}
+	return api.File{Path: path, Mode: 0o444, Content: b.String()}
 }
 
 // jsonFile has a line for each value, because nodes only download the lines that change.
@@ -47,7 +51,7 @@ func (p Proxy) Renews(before string, after api.File) bool {
 		id := ConfigID(after.Content)
 		return id != "" && id == ConfigID(before)
 	}
-	return slices.Contains([]string{p.RoutesFile(), p.RoutingFile(), releasesFile}, after.Path)
+	return slices.Contains([]string{p.RoutesFile(), p.RoutingFile(), releasesFile, maintenanceFile}, after.Path)
 }
 
 // check is how often a proxy connects to a server that works.

@@ -23,7 +23,8 @@ func (s Site) errorPage() api.File {
 	return api.File{Path: path.Join(path.Dir(ServicesConfig), name), Mode: 0o444, Content: page}
 }
 
-func (f Front) errorPages() (out []api.File) {
+func (f Front) errorPages() []api.File {
+	out := []api.File{messagePage, Site{}.errorPage()}
 	for _, s := range f.served() {
 		if page := s.errorPage(); !slices.Contains(out, page) {
 			out = append(out, page)
@@ -32,8 +33,10 @@ func (f Front) errorPages() (out []api.File) {
 	return out
 }
 
+// unavailableAnswer is the format of an answer with status 503, given its content.
+const unavailableAnswer = `status 503 content-type "text/html; charset=utf-8" %s hdr Cache-Control no-store hdr Retry-After 30`
+
 // unavailable returns the setting of a backend that answers with the error page.
 func (s Site) unavailable() string {
-	return `    http-error status 503 content-type "text/html; charset=utf-8" file ` + s.errorPage().Path +
-		" hdr Cache-Control no-store hdr Retry-After 30\n"
+	return fmt.Sprintf("    http-error "+unavailableAnswer+"\n", "file "+s.errorPage().Path)
 }

@@ -8,6 +8,7 @@ import (
 	"devctl/internal/kinds/web/externalbalancer"
 	"devctl/internal/kinds/web/ingress"
 	"devctl/internal/kinds/web/login"
+	"devctl/internal/kinds/web/maintenancemode"
 	"devctl/internal/proxy/haproxy"
 )
 
@@ -21,6 +22,7 @@ func frontOf(d api.Target, all []haproxy.Listener, outdated map[string]bool) hap
 	out.Certificates = ingress.Certificates(d.Deployment)
 	out.Challenges = ingress.Challenges(d.Deployment)
 	out.Trusted = d.Endpoint.TrustedProxies
+	out.Maintenance = maintenancemode.Of(d)
 	out.Admission = login.Admission(d.Deployment)
 
 	console := d.ConsoleHost()
