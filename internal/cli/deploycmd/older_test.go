@@ -90,6 +90,12 @@ func TestLackingVariablesStop(t *testing.T) {
 		if sent := lastCheckout(w).VariableFiles; !slices.Equal(sent, []string{".env.own"}) {
 			t.Errorf("the stack learns of %q", sent)
 		}
+
+		w.Write("stacks/.env.own", "# none yet")
+		w.Run(command...).Want(t, 0)
+		if sent := lastCheckout(w).VariableFiles; len(sent) > 0 {
+			t.Errorf("a clone would need %q, which has no variables", sent)
+		}
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"devctl/images"
 	"devctl/internal/base/gitrepo"
+	"devctl/internal/base/lists"
 	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
@@ -33,7 +34,8 @@ type withheld struct {
 	private   images.Private  // the files that stay on this machine
 	mounted   images.Private  // what mounts leave out
 	forStacks []string        // the private files whose variables reach services in another way
-	announced map[string]bool // the private files that a message names, and whether that is the common note
+	noted     []string        // the private files that need no decision
+	refusals  map[string]bool // by message, because services share builds and mounts
 }
 
 // findPrivate adds the files that are secret by their use. They are the same for all stacks, so that one commit gives
@@ -132,18 +134,17 @@ var forDevelopment = regexp.MustCompile(`^\.envrc$|[._-](local|dev|development|t
 func (l *reader) checkWithheld(key, folder string, names []string, isMount bool, remedy func(name string) string) {
 	for _, name := range names {
 		path := filepath.Join(realPath(folder), name)
-		_, isAnnounced := l.announced[path]
 		switch {
 		case path == realPath(l.vars.Path) && len(l.vars.Unused()) > 0: // Vite and Symfony read such names
 			l.warn(l.at(key, fmt.Sprintf("leaves out %s, and no service gets its %s: %s", name, strings.Join(l.vars.Unused(), ", "), remedy(name))))
 		case slices.Contains(l.forStacks, path), l.vars.Replaces(path):
 		case l.remote && l.mayBeRead(path, isMount):
-			if !isAnnounced || l.announced[path] {
-				l.refuse(l.at(key, fmt.Sprintf("leaves out %s, which may have secrets: %s", name, remedy(name))))
+			if message := fmt.Sprintf("leaves out %s, which may have secrets: %s", name, remedy(name)); !l.refusals[message] {
+				put(&l.refusals, message, true)
+				l.refuse(l.at(key, message))
 			}
-			put(&l.announced, path, false)
-		case !isAnnounced:
-			put(&l.announced, path, true)
+		default:
+			l.noted = append(l.noted, path)
 		}
 	}
 }
@@ -161,10 +162,9 @@ func (l *reader) mayBeRead(path string, isMount bool) bool {
 // noteWithheld names the other private files, once for all services.
 func (l *reader) noteWithheld() {
 	var names []string
-	for _, path := range slices.Sorted(maps.Keys(l.announced)) {
-		if name, _ := filepath.Rel(realPath(filepath.Dir(l.vars.Path)), path); l.announced[path] { // both are absolute
-			names = append(names, name)
-		}
+	for _, path := range lists.Union(l.noted) {
+		name, _ := filepath.Rel(realPath(filepath.Dir(l.vars.Path)), path) // both are absolute
+		names = append(names, name)
 	}
 	if len(names) > 0 {
 		message := "images and mounts do not get " + strings.Join(names, ", ") + ", which may have secrets or data"

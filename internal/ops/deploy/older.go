@@ -3,6 +3,7 @@ package deploy
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"devctl/internal/base/lists"
 	"devctl/internal/base/secretfile"
 	"devctl/internal/ops"
+	"devctl/internal/ops/variables"
 	"devctl/stacks"
 )
 
@@ -44,13 +46,22 @@ func (d Deploy) checkNotOlder(running api.Checkout) (*api.Checkout, error) {
 	}
 
 	checkout := &api.Checkout{Commit: d.Services.commit(), Secrets: map[string]time.Time{}}
-	if d.Spec.Facts().Remote || d.Spec.VariablesFile() != stacks.DefaultEnvFile { // on a laptop, .env is optional
-		checkout.VariableFiles, _ = d.Spec.VariableFiles()
-	}
+	checkout.VariableFiles = variableFiles(d.Spec)
 	for name, entry := range file.Entries {
 		checkout.Secrets[name] = entry.Set
 	}
 	return checkout, nil
+}
+
+// variableFiles returns the stack's files without which its services would get other values. A laptop's .env is optional.
+func variableFiles(spec *stacks.Spec) []string {
+	if !spec.Facts().Remote && spec.VariablesFile() == stacks.DefaultEnvFile {
+		return nil
+	}
+	present, _ := spec.VariableFiles()
+	return lists.Filter(present, func(name string) bool {
+		return len(variables.ReadLines(filepath.Join(filepath.Dir(spec.ComposeFiles()[0]), name)).Entries) > 0
+	})
 }
 
 // older returns the error with which a deployment would refuse the files as too old, or nil.

@@ -124,7 +124,7 @@ func pack(w io.Writer, source, name string) error {
 }
 
 // unpack writes the only file or folder of an archive to a path. A container decides what the archive contains, so nothing may
-// get outside of this path. next gets each path in a folder before it is written.
+// get outside this path. next gets each path in a folder before it is written.
 func unpack(r io.Reader, to string, next func(path string)) error {
 	archive := tar.NewReader(r)
 	header, err := archive.Next()

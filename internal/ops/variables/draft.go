@@ -217,7 +217,7 @@ func (d Draft) Write(stack string) (written []string, _ error) {
 	slices.Sort(paths)
 
 	for _, path := range slices.Compact(paths) {
-		file := ReadFile(path, func(string) (string, bool) { return "unknown", true }) // only its text matters
+		file := ReadLines(path)
 		lines := file.lines(stack)
 		before := len(lines)
 		for _, v := range d.All {

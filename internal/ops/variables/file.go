@@ -70,6 +70,11 @@ func ReadFile(path string, lookup Lookup) File {
 	return file
 }
 
+// ReadLines is ReadFile for callers that need no Values.
+func ReadLines(path string) File {
+	return ReadFile(path, func(string) (string, bool) { return "unknown", true })
+}
+
 // Evaluate parses a file that can use and change the variables of earlier ones. The library only takes those as text.
 func Evaluate(text string, earlier map[string]string, lookup Lookup) (map[string]string, error) {
 	known := func(name string) (string, bool) {

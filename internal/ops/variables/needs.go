@@ -43,7 +43,7 @@ func (n Need) IsOnLaptop() bool { return n.laptop.Sets(n.Name) }
 // IsSilent reports whether services would run without the variable, and without an error.
 func (n Need) IsSilent() bool { return n.Demand == Optional || n.Demand == Protected }
 
-// Need notes a variable that the stack lacks. Of several uses, it keeps the one that demands most.
+// Need notes a variable that the stack lacks. It keeps the use that demands most.
 func (s *Stack) Need(n Need) {
 	n.file = cmp.Or(n.file, s.Path)
 	if n.laptop.Path == "" {

@@ -54,7 +54,7 @@ func (s *Stack) howToSet(n Need) string {
 	case !n.Secret:
 		return fmt.Sprintf("add the line %s=VALUE to %s", n.Name, s.Relative(n.file))
 	case stacks.IsOwnSecret(n.Name):
-		return "devctl uses this name for a secret of its own, so rename the variable or leave it out"
+		return "devctl uses this name for its own secret, so rename the variable or leave it out"
 	case s.HasSecret(n.Name): // only the first project's file brings the secrets along
 		return fmt.Sprintf("add the line %s to %s", passOn(n.Name), s.Relative(n.file))
 	case s.HowToSet != nil:
