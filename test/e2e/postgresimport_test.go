@@ -34,7 +34,7 @@ func (s *shop) importOlderDump(t *testing.T, services string) {
 	}
 	isMigrated := func(text string) {
 		t.Helper()
-		s.prints(t, text+"|t", sql("SELECT max(text), bool_or(seen) FROM notes")...)
+		s.stack.prints(t, text+"|t", sql("SELECT max(text), bool_or(seen) FROM notes")...)
 	}
 
 	s.write(t, "old.sql", "CREATE TABLE notes AS SELECT 'old' AS text;\n")
@@ -63,9 +63,6 @@ func (s *shop) importOlderDump(t *testing.T, services string) {
 	_ = killed.Process.Kill() // it may just have ended
 	_ = killed.Wait()
 	isMigrated("old")
-
-	s.write(t, "stacks/team.yaml", services)
-	s.must(t, "deploy", "--yes")
 }
 
 func (s *shop) logSlowQueries(t *testing.T) {
@@ -81,7 +78,7 @@ func (s *shop) logSlowQueries(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	s.prints(t, "pg_sleep(1.1), $1::text", "logs", "shop_postgres")
+	s.stack.prints(t, "pg_sleep(1.1), $1::text", "logs", "shop_postgres")
 	log := s.must(t, "logs", "shop_postgres").stdout
 	for _, hidden := range []string{"bound value", "of the superuser", "'quick'"} {
 		if strings.Contains(log, hidden) {
