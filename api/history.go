@@ -9,7 +9,9 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
+	"unicode"
 )
 
 // Paths of the controller's API that change services without their Compose files.
@@ -99,6 +101,8 @@ type Commit struct {
 	Time time.Time `json:"time,omitzero"`
 	// Tree is git's hash of its files. A squash merge often keeps it.
 	Tree string `json:"tree,omitempty"`
+	// Subject is the start of its message.
+	Subject string `json:"subject,omitempty"`
 }
 
 // String returns the short hash as `git describe --dirty` does, or "" for an unknown commit.
@@ -118,8 +122,19 @@ func CommitIn(query url.Values) Commit {
 	}
 	return Commit{
 		Hash: query.Get("head"), Dirty: query.Get("dirty") == "true", Time: parseSeconds(query.Get("time")),
-		Tree: commitHash.FindString(query.Get("tree")),
+		Tree: commitHash.FindString(query.Get("tree")), Subject: plainSubject(query.Get("subject")),
 	}
+}
+
+// plainSubject returns a short text that is safe to print on a terminal.
+func plainSubject(text string) string {
+	printable := func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}
+	return fmt.Sprintf("%.100s", strings.Map(printable, text))
 }
 
 func (c Commit) addTo(query url.Values) {
@@ -134,6 +149,9 @@ func (c Commit) addTo(query url.Values) {
 	if c.Tree != "" {
 		query.Set("tree", c.Tree)
 	}
+	if c.Subject != "" {
+		query.Set("subject", plainSubject(c.Subject))
+	}
 }
 
 // ServiceChange is what a release does to a service.
@@ -142,6 +160,8 @@ type ServiceChange struct {
 	Action  string `json:"action"` // adds | changes | removes
 	// Details name the settings that differ. They have no value that could be a secret.
 	Details []string `json:"details,omitempty"`
+	// Variables names those that it adds, changes or removes.
+	Variables []string `json:"variables,omitempty"`
 }
 
 // ServiceVersions has a hash of the image and the settings of each service, by name.

@@ -54,7 +54,11 @@ func Relay(c Controllers) http.Handler {
 
 // explain adds what the user should know about a failed request.
 func explain(r *http.Request, err error) error {
-	if _, refused := errors.AsType[*api.Error](err); !refused && r.Method != http.MethodGet {
+	_, refused := errors.AsType[*api.Error](err)
+	if !refused && errors.Is(err, context.DeadlineExceeded) {
+		err = errors.New("the controllers do not respond")
+	}
+	if !refused && r.Method != http.MethodGet {
 		return &api.Error{Status: http.StatusBadGateway, Message: err.Error(), Hint: "The change may have been made: check the events."}
 	}
 	return err

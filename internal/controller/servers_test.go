@@ -133,7 +133,7 @@ func TestRedisServers(t *testing.T) {
 		t.Errorf("more members than one worker carries: %v", err)
 	}
 	many := 101
-	if _, err := cli.UpdateRedis(t.Context(), api.RedisServerRequest{Name: "cache-4", Replicas: &many}); err == nil || !strings.Contains(err.Error(), "cannot have 101 replicas, only 0 to 100") {
+	if _, err := cli.UpdateRedis(t.Context(), api.RedisServerRequest{Name: "cache-4", Replicas: &many}); err == nil || !strings.Contains(err.Error(), "cannot have 101 replicas, only 0 to 3") {
 		t.Errorf("too many replicas: %v", err)
 	}
 	// A broken server holds up no deployment, and a deployment touches no server.

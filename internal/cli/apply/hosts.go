@@ -2,10 +2,12 @@ package apply
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
 	"devctl/api"
+	"devctl/internal/base/lists"
 	"devctl/internal/cli/session"
 	"devctl/internal/cli/view"
 	"devctl/internal/kinds/web/ingress"
@@ -16,17 +18,36 @@ import (
 )
 
 // AwaitHosts waits until the URLs of an environment answer, or with "" those of the stack itself. It only warns of DNS and
-// certificates, but fails if a service only answers with errors. It updates the rows of st, which count the certificates.
+// certificates, but fails if a service only answers with errors. It warns of each problem in the stack's DNS only once.
 func AwaitHosts(ctx context.Context, sess *session.Session, spec *stacks.Spec, out *stacks.Outputs,
 	st *api.Status, environment string) error {
+	dns := map[string]string{}
+	problems, err := visitHosts(ctx, sess, spec, out, st, environment, dns)
+	if environment == "" {
+		problems = lists.Without(problems, sess.SaidBefore(spec.Stack, "dns", slices.Sorted(maps.Values(dns))))
+	}
+	warnOfAll(sess, problems)
+	return err
+}
+
+func warnOfAll(sess *session.Session, problems []string) {
+	for _, problem := range problems {
+		sess.Warnf("%s.", problem)
+	}
+}
+
+// visitHosts waits for the URLs, and returns their problems. It fills dns as reach.Hosts does, and updates the rows of st,
+// which count the certificates.
+func visitHosts(ctx context.Context, sess *session.Session, spec *stacks.Spec, out *stacks.Outputs,
+	st *api.Status, environment string, dns map[string]string) ([]string, error) {
 	urls := st.Within(environment).URLs()
 	if len(urls) == 0 || sess.Network == nil {
-		return nil
+		return nil, nil
 	}
 
 	stack, err := sess.Connected(out)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer stack.API.Close()
 
@@ -42,17 +63,15 @@ func AwaitHosts(ctx context.Context, sess *session.Session, spec *stacks.Spec, o
 		Kept:     spec.KeepsRecords(),
 		Hosted:   len(spec.Servers) > 0,
 		Balanced: len(spec.Balancers()) > 0,
+		DNS:      dns,
 	}
 	problems, err := hosts.Await(ctx, st, urls)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	failing, err := reach.Failing(ctx, stack, *st, environment)
-	for _, problem := range append(problems, failing...) {
-		sess.Warnf("%s.", problem)
-	}
-	return err
+	return append(problems, failing...), err
 }
 
 // SitesOf returns the hosts in a status. It checks them again, because root writes them into a file.

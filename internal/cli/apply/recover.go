@@ -28,7 +28,7 @@ func Recover(ctx context.Context, sess *session.Session, spec *stacks.Spec, rebu
 	if len(spec.Apps) > 0 {
 		sayAppsWait(sess, spec, rebuild.Backups.Spec.Stack)
 	}
-	return errors.Join(writeSummary(sess, spec, running.Outputs, running.Status, true), backupErr)
+	return errors.Join(writeSummary(sess, spec, running.Outputs, running.Status, true, nil), backupErr)
 }
 
 // sayAppsWait says how the apps of a recovered stack run again. lost is the name of the stack that had the backup.

@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -24,15 +25,19 @@ import (
 func PublishAndWrite(ctx context.Context, sess *session.Session, spec *stacks.Spec, running provision.Running) error {
 	publishErr := sess.PublishAll(ctx, spec, running.Outputs, running.Status)
 	var hostsErr error // the stack runs anyway, so its addresses come first
+	dns := map[string]string{}
 	if publishErr == nil {
-		hostsErr = AwaitHosts(ctx, sess, spec, running.Outputs, &running.Status, "")
+		var problems []string
+		problems, hostsErr = visitHosts(ctx, sess, spec, running.Outputs, &running.Status, "", dns)
+		warnOfAll(sess, problems)
+		sess.SaidBefore(spec.Stack, "dns", slices.Sorted(maps.Values(dns)))
 	}
 	if ctx.Err() != nil && hostsErr != nil {
 		return hostsErr
 	}
 
 	ops.MarkOutdated(&running.Status, running.Outputs.Configs)
-	if err := writeSummary(sess, spec, running.Outputs, running.Status, running.Changed); err != nil {
+	if err := writeSummary(sess, spec, running.Outputs, running.Status, running.Changed, dns); err != nil {
 		return err
 	}
 
@@ -44,7 +49,8 @@ func PublishAndWrite(ctx context.Context, sess *session.Session, spec *stacks.Sp
 }
 
 // writeSummary prints the result of `up`: how to reach the stack, what is left to do, and what to try.
-func writeSummary(sess *session.Session, spec *stacks.Spec, out *stacks.Outputs, status api.Status, changed bool) error {
+func writeSummary(sess *session.Session, spec *stacks.Spec, out *stacks.Outputs, status api.Status, changed bool,
+	dns map[string]string) error {
 	style := sess.OutStyle()
 	nodes := ops.Count(len(status.Nodes), "node", "nodes")
 	headline := fmt.Sprintf("Stack %s is up: %s", style.Bold(status.Stack), nodes)
@@ -72,7 +78,7 @@ func writeSummary(sess *session.Session, spec *stacks.Spec, out *stacks.Outputs,
 		[]string{headline + "."},
 		addresses.Lines(),
 		beforeBrowsing(sess, spec, out, status),
-		missingRecords(sess, spec, out),
+		missingRecords(sess, spec, *out, dns),
 		afterLostServer(spec, out),
 		outdatedNodes(sess, spec, status),
 		displacedNodes(sess, spec, status),
@@ -89,9 +95,16 @@ func withOpenPorts(spec *stacks.Spec, s api.ServiceStatus) api.ServiceStatus {
 	return s
 }
 
-// missingRecords lists the DNS records that users must create themselves.
-func missingRecords(sess *session.Session, spec *stacks.Spec, out *stacks.Outputs) []string {
-	records := deploy.MissingRecords(out)
+// missingRecords lists the DNS records that users must create themselves. It leaves out the hosts that lead to the stack already.
+func missingRecords(sess *session.Session, spec *stacks.Spec, out stacks.Outputs, dns map[string]string) []string {
+	out.Records = maps.Clone(out.Records)
+	for host, problem := range dns {
+		if problem == "" && len(out.ClientAddresses()) == 1 { // with several, one record is enough to pass
+			delete(out.Records, host)
+		}
+	}
+
+	records := deploy.MissingRecords(&out)
 	if len(records) == 0 || len(spec.Balancers()) > 0 {
 		return nil
 	}

@@ -55,8 +55,8 @@ func TestDeploySpeaksOfServices(t *testing.T) {
 	const cause = "web does not listen on port 3000"
 	for _, web := range []api.ServiceStatus{
 		{Ready: 2, Outdated: 2},
-		{Ready: 1, Outdated: 1, Pending: &api.UnitStatus{Message: "booting\n" + cause, Cause: cause}},
-		{Ready: 1, Outdated: 1, Pending: &api.UnitStatus{Message: "booting\nloading\n" + cause, Cause: cause}},
+		{Ready: 1, Outdated: 1, Pending: &api.UnitStatus{Message: "booting\n" + cause, Cause: cause, Crashes: 1}},
+		{Ready: 1, Outdated: 1, Pending: &api.UnitStatus{Message: "booting\nloading\n" + cause, Cause: cause, Crashes: 1}},
 		{Ready: 2, Outdated: 1},
 		{Ready: 2},
 	} {
@@ -71,6 +71,20 @@ func TestDeploySpeaksOfServices(t *testing.T) {
 		{Seq: 9, Level: "error", Unit: "app-web-1.service", Message: "failed"},
 	}
 	clitest.Golden(t, "deploy.log", w.Run("deploy").Want(t, 0).Err)
+}
+
+func TestTimeoutNamesRunningMigration(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	st := clitest.Status()
+	st.Settled = false
+	st.Services = []api.ServiceStatus{
+		{Name: "web", Instances: 1, Stopped: true},
+		{Name: "migrate", Trigger: &api.Trigger{Timeout: 600, Attempts: 3}, Pending: &api.UnitStatus{Active: "activating", Sub: "start"}},
+	}
+	w.Cluster.Statuses = []api.Status{st}
+	w.Run("deploy", "--timeout", "1s").Want(t, 1,
+		"not ready after 1s, because migrate still runs", "it has 10m0s (x-devctl.timeout)", "next: devctl logs migrate -f follows it")
 }
 
 func TestDeployWithNothingToChange(t *testing.T) {

@@ -26,11 +26,42 @@ type releaseView struct {
 	api.Release
 	Current bool     `json:"current"`
 	Changes []string `json:"changes"` // since the release before it, if the stack still has that one
+	// Variables names those that it has changed.
+	Variables []string `json:"variables,omitempty"`
+}
+
+// variablesOf returns the names of the variables that differ in any of the services.
+func variablesOf(changes []api.ServiceChange) []string {
+	return lists.Union(lists.Map(changes, func(c api.ServiceChange) []string { return c.Variables })...)
+}
+
+// byAction joins changes such as "adds web", and says each action once.
+func byAction(changes []string) string {
+	services := map[string][]string{}
+	for _, change := range changes {
+		action, service, _ := strings.Cut(change, " ")
+		services[action] = append(services[action], service)
+	}
+	clauses := lists.Map(session.SortedKeys(services), func(action string) string {
+		return action + " " + strings.Join(services[action], ", ")
+	})
+	return strings.Join(clauses, "; ")
+}
+
+// subjectWidth keeps the table of releases readable.
+const subjectWidth = 40
+
+// commitCell returns the short hash of a commit, and the start of its subject.
+func commitCell(c api.Commit) string {
+	return cmp.Or(strings.TrimSpace(c.String()+" "+output.Cut(c.Subject, subjectWidth)), "-")
 }
 
 // summary says what a release has done.
 func (r releaseView) summary() string {
-	changes := strings.Join(r.Changes, ", ")
+	changes := byAction(r.Changes)
+	if len(r.Variables) > 0 {
+		changes += " (" + strings.Join(r.Variables, ", ") + ")"
+	}
 	if r.Failed != "" {
 		changes = strings.TrimSpace(changes + " (" + r.Failed + " failed after the deploy)")
 	}
@@ -87,6 +118,7 @@ func runHistory(ctx context.Context, sess *session.Session, format output.Format
 		v := releaseView{Release: r, Current: i == len(history.Releases)-1 && maps.Equal(r.Services, history.Services), Changes: []string{}}
 		if before.Number == r.Number-1 {
 			v.Changes = r.Services.Since(before.Services)
+			v.Variables = variablesOf(r.Changes)
 		}
 		all = append(all, v)
 		before = r
@@ -102,7 +134,7 @@ func runHistory(ctx context.Context, sess *session.Session, format output.Format
 		if !r.Time.IsZero() {
 			age = view.Age(sess.Now().Sub(r.Time))
 		}
-		table.Row(number, age, deployer(r.Source), cmp.Or(r.Commit.String(), "-"), r.summary())
+		table.Row(number, age, deployer(r.Source), commitCell(r.Commit), r.summary())
 	}
 	return sess.WriteList(format, all, table, "Stack %s has no releases yet.", sess.Global.Stack)
 }
@@ -172,7 +204,13 @@ func runRollback(ctx context.Context, sess *session.Session, number int, runTask
 		return nil
 	}
 
-	sess.Say("The rollback %s.", strings.Join(changes, ", "))
+	sess.Say("The rollback %s.", byAction(changes))
+	if release.Commit.Hash != "" {
+		sess.Say("It returns to commit %s.", strings.TrimSpace(release.Commit.String()+" "+release.Commit.Subject))
+	}
+	if names := variablesOf(release.RollbackChanges); len(names) > 0 {
+		sess.Say("That release had other values for %s.", strings.Join(names, ", "))
+	}
 	tasks := strings.Join(rollout.ChangedTasks(history, release), ", ")
 	if tasks != "" && !runTasks {
 		sess.Say("It does not run %s again, unless you add --run-tasks.", tasks)

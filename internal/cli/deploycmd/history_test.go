@@ -22,11 +22,12 @@ func (c withHistory) Releases(context.Context) (api.History, error) { return c.h
 
 func TestHistoryNamesSources(t *testing.T) {
 	t.Parallel()
-	v1, v2 := api.ServiceVersions{"web": "1"}, api.ServiceVersions{"web": "2"}
-	commit := api.Commit{Hash: strings.Repeat("1a", 20), Dirty: true}
+	v1, v2 := api.ServiceVersions{"jobs": "1", "web": "1"}, api.ServiceVersions{"jobs": "2", "web": "2"}
+	commit := api.Commit{Hash: strings.Repeat("1a", 20), Dirty: true, Subject: "Mend the cart"}
+	changes := []api.ServiceChange{{Service: "jobs", Variables: []string{"MODE"}}, {Service: "web", Variables: []string{"KEY", "MODE"}}}
 	history := api.History{Services: v1, Stopped: []string{"web"}, Releases: []api.Release{
 		{Number: 1, Services: v1},
-		{Number: 2, Services: v2, Time: clitest.Time.Add(-time.Hour), User: "ci", Commit: commit},
+		{Number: 2, Services: v2, Time: clitest.Time.Add(-time.Hour), User: "ci", Commit: commit, Changes: changes, RollbackChanges: changes},
 		{Number: 3, Services: v1, Time: clitest.Time, User: "admin", Caller: "alice on laptop", RollbackTo: 1},
 	}}
 	w := clitest.NewWorld(t)
@@ -37,13 +38,20 @@ func TestHistoryNamesSources(t *testing.T) {
 	}
 
 	const want = "RELEASE AGE BY COMMIT CHANGES " +
-		"1 unknown - - adds web " +
-		"2 1h0m ci 1a1a1a1a-dirty changes web " +
-		"3 (current) 0s admin (alice on laptop) - rollback to 1: changes web"
+		"1 unknown - - adds jobs, web " +
+		"2 1h0m ci 1a1a1a1a-dirty Mend the cart changes jobs, web (KEY, MODE) " +
+		"3 (current) 0s admin (alice on laptop) - rollback to 1: changes jobs, web"
 	if out := w.Run("history").Want(t, 0).Out; strings.Join(strings.Fields(out), " ") != want {
 		t.Errorf("the history is:\n%s\nwant: %s", out, want)
 	}
-	if said := w.Run("rollback", "--yes").Err; !strings.Contains(said, "Service web stays stopped until you run devctl service start web.") {
-		t.Errorf("a rollback says:\n%s", said)
+
+	said := w.Run("rollback", "--yes").Err
+	for _, want := range []string{
+		"The rollback changes jobs, web.\nIt returns to commit 1a1a1a1a-dirty Mend the cart.\nThat release had other values for KEY, MODE.\n",
+		"Service web stays stopped until you run devctl service start web.",
+	} {
+		if !strings.Contains(said, want) {
+			t.Errorf("a rollback does not say %q:\n%s", want, said)
+		}
 	}
 }

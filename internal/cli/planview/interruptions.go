@@ -1,6 +1,7 @@
 package planview
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -74,6 +75,32 @@ func (d *Deployment) hasClients(a api.Assignment) bool {
 		return false
 	}
 	service := find(d.ServicesBefore, a.Service)
-	hasHost := service != nil && len(service.Sites) > 0
-	return hasHost || len(a.Instance.Listens) > 0
+	if service == nil {
+		return len(a.Instance.Listens) > 0
+	}
+	return len(service.Sites) > 0 || len(a.Instance.Listens) > 0 && !isWorker(*service, d.ServicesBefore)
+}
+
+// isWorker reports whether a service runs another command in the image of a website, and only has its ports from that image.
+func isWorker(s api.Service, all []api.Service) bool {
+	published := slices.ContainsFunc(s.Ports, func(p api.ServicePort) bool { return p.Published > 0 })
+	sharesImage := slices.ContainsFunc(all, func(site api.Service) bool {
+		otherCommand := !slices.Equal(site.Command, s.Command) || !slices.Equal(site.Entrypoint, s.Entrypoint)
+		return len(site.Sites) > 0 && sourceOf(site) == sourceOf(s) && otherCommand
+	})
+	needed := slices.ContainsFunc(all, func(other api.Service) bool {
+		return slices.ContainsFunc(other.DependsOn, func(on api.Dependency) bool { return on.Service == s.Name })
+	})
+	return sharesImage && !published && !needed
+}
+
+// sourceOf returns what the image of a service comes from. A built image has the name of its service.
+func sourceOf(s api.Service) string {
+	switch {
+	case s.Origin == nil:
+		return s.Image
+	case s.Origin.Image != nil:
+		return s.Origin.Image.Name
+	}
+	return cmp.Or(s.Origin.Sources, s.Image)
 }

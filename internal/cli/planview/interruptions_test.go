@@ -12,6 +12,7 @@ services:
   web: {image: web, command: [old], expose: [8080], volumes: ["files:/files"], x-devctl: {host: shop.example.com}}
   migrate: {image: web, restart: "no", environment: {SMTP_HOST: one}}
 `
+	const worker = "  jobs: {image: web, command: [job], expose: [8080]}\n"
 	const startFirst = "deploy: {update_config: {order: start-first}}, "
 	shared := strings.Replace(file, "command:", startFirst+"command:", 1)
 	plain := strings.Replace(file, `volumes: ["files:/files"]`, "scale: 2", 1)
@@ -24,6 +25,8 @@ services:
 		"stop-first again":      {shared, startFirst, "", "visitors of web wait while it restarts"},
 		"a new name, no volume": {plain, "web:", "app:", "Users notice: **nothing**"},
 		"two instances":         {plain, "[old]", "[new]", "Users notice: **nothing**"},
+		"a worker":              {file + worker, "[job]", "[jobs]", "Users notice: **nothing**"},
+		"another server":        {file + strings.Replace(worker, "web", "api", 1), "[job]", "[jobs]", "the only instance of jobs restarts"},
 		"a variable of a task":  {file, "one", "two", "SMTP_HOST one → two, runs once |"},
 		"a dependency of a task": {
 			file, "restart:", "depends_on: [web], restart:", "| depends_on.web set to service_started |",

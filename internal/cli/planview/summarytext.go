@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"devctl/internal/cli/output"
+	"devctl/internal/engine"
 )
 
 // summaryLines returns the risks, the services and the keys of the spec for a terminal.
@@ -32,10 +33,23 @@ func (p Plan) summaryLines(s output.Style) (lines []string) {
 	return lines
 }
 
-// ChangeLines returns one line for each service and each key of the spec that changes.
+// ChangeLines returns one line for each service and each key of the spec that changes. Services with the same update share one.
 func (p Plan) ChangeLines(s output.Style) (lines []string) {
+	names := map[string][]string{} // of the updated services, by their change
 	for _, c := range p.Services {
-		lines = append(lines, mark(c.Op, s)+" "+c.Name+": "+c.words())
+		if c.Op == engine.OpUpdate {
+			names[c.words()] = append(names[c.words()], c.Name)
+		}
+	}
+
+	for _, c := range p.Services {
+		alike := []string{c.Name}
+		if c.Op == engine.OpUpdate {
+			alike = names[c.words()]
+		}
+		if alike[0] == c.Name {
+			lines = append(lines, mark(c.Op, s)+" "+strings.Join(alike, ", ")+": "+c.words())
+		}
 	}
 	for _, c := range p.Spec {
 		lines = append(lines, s.Warn("~")+" "+c.words())

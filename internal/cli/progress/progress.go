@@ -33,6 +33,8 @@ type Row struct {
 	Since time.Time // start of its current work, or zero
 	// Essential rows are also printed after HideDetails.
 	Essential bool
+	// Routine rows wait for the next notice or the end of the step, and share one line of a plain log.
+	Routine bool
 }
 
 // Options describe the output of a Display.
@@ -52,10 +54,12 @@ type Stopper struct {
 }
 
 const (
-	frameTime   = 125 * time.Millisecond
-	plainTime   = time.Second
-	firstNotice = 3 * time.Second  // plain logs mention a wait after this time
-	nextNotice  = 15 * time.Second // and repeat it at this interval
+	frameTime = 125 * time.Millisecond
+	plainTime = time.Second
+
+	// A plain log mentions a wait after a silence. That may last half as long as the step has run, within these limits.
+	minSilence = 10 * time.Second
+	maxSilence = time.Minute
 )
 
 // Display shows progress. It is safe for concurrent use.
@@ -72,7 +76,7 @@ type Display struct {
 	lines   map[string]string // last printed line by row key
 	wait    string
 	waiting time.Time // start of the wait
-	noticed time.Time // when the wait was last printed
+	printed time.Time // when the last permanent line was
 	frame   int
 	drawn   []int // widths of the lines of the last frame
 	brief   bool  // see HideDetails
@@ -81,7 +85,7 @@ type Display struct {
 
 // New returns a display that draws on w until it is closed.
 func New(w io.Writer, o Options) *Display {
-	d := &Display{opts: o, w: w, lines: map[string]string{}}
+	d := &Display{opts: o, w: w, lines: map[string]string{}, started: o.Now(), printed: o.Now()}
 	every := o.Every
 	if every == nil {
 		every = realTicker
@@ -121,7 +125,7 @@ func (d *Display) Close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.title = ""
-	d.update("")
+	d.update(d.routine())
 	d.closed = true
 }
 
@@ -129,11 +133,11 @@ func (d *Display) Close() {
 func (d *Display) Start(title string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	now := d.opts.Now()
-	d.title, d.started = title, now
+	last := d.routine()
+	d.title, d.started = title, d.opts.Now()
 	d.header, d.rows, d.wait = nil, nil, ""
 	clear(d.lines)
-	d.update(d.line(Info, d.opts.Style.Bold(title)))
+	d.update(last + d.line(Info, d.opts.Style.Bold(title)))
 }
 
 // Done finishes the step and prints the result and its duration.
@@ -141,8 +145,9 @@ func (d *Display) Done(text string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	took := Elapsed(d.opts.Now().Sub(d.started))
+	last := d.routine()
 	d.title, d.header, d.rows, d.wait = "", nil, nil, ""
-	d.update(d.line(Good, text+" in "+took))
+	d.update(last + d.line(Good, text+" in "+took))
 }
 
 // Skip finishes the step without output, because there was nothing to do.
@@ -175,6 +180,9 @@ func (d *Display) ShowsDetails() bool {
 	return !d.brief
 }
 
+// Now returns the time of the display's clock.
+func (d *Display) Now() time.Time { return d.opts.Now() }
+
 func (d *Display) hides(level Level) bool { return d.brief && level < Warn }
 
 // Detail is Print for an event within a step.
@@ -194,13 +202,13 @@ func (d *Display) Wait(what string) {
 		return
 	}
 	if counter.ReplaceAllString(what, "") != counter.ReplaceAllString(d.wait, "") {
-		d.waiting, d.noticed = d.opts.Now(), time.Time{}
+		d.waiting = d.opts.Now()
 	}
 	d.wait = what
 	d.update("")
 }
 
-// counter matches a number that is not part of a name. A wait goes on when it changes, or a plain log would never show it.
+// counter matches a number that is not part of a name. A wait goes on when it changes, so its time keeps counting.
 var counter = regexp.MustCompile(`(^| )\d+`)
 
 // Rows shows the watched items. A terminal shows all rows, a plain log only the changed ones.
@@ -210,14 +218,33 @@ func (d *Display) Rows(header []string, rows []Row) {
 	d.header, d.rows = header, rows
 	var changed strings.Builder
 	for _, row := range rows {
-		hidden := d.hides(row.Level) && !row.Essential
-		if d.opts.Live || hidden || row.Line == "" || d.lines[row.Key] == row.Line {
-			continue
+		if !row.Routine && d.isNews(row) {
+			d.lines[row.Key] = row.Line
+			changed.WriteString(d.line(row.Level, row.Line))
 		}
-		d.lines[row.Key] = row.Line
-		changed.WriteString(d.line(row.Level, row.Line))
 	}
 	d.update(changed.String())
+}
+
+// isNews reports whether a plain log lacks the line of a row.
+func (d *Display) isNews(row Row) bool {
+	hidden := d.hides(row.Level) && !row.Essential
+	return !d.opts.Live && !hidden && row.Line != "" && d.lines[row.Key] != row.Line
+}
+
+// routine returns one line with the rows that have changed since they were printed, or "".
+func (d *Display) routine() string {
+	var news []string
+	for _, row := range d.rows {
+		if d.isNews(row) {
+			d.lines[row.Key] = row.Line
+			news = append(news, row.Line)
+		}
+	}
+	if len(news) == 0 {
+		return ""
+	}
+	return d.line(Info, strings.Join(news, "; "))
 }
 
 func (d *Display) tick() {
@@ -227,16 +254,17 @@ func (d *Display) tick() {
 	d.update(d.notice())
 }
 
-// notice returns a line for a plain log that names the reason of a long wait, or "".
+// notice returns a line that breaks a long silence of a plain log, or "". It has the progress, or else the reason of the wait.
 func (d *Display) notice() string {
-	if d.opts.Live || d.wait == "" || d.closed {
-		return ""
-	}
 	now := d.opts.Now()
-	if now.Sub(d.waiting) < firstNotice || (!d.noticed.IsZero() && now.Sub(d.noticed) < nextNotice) {
+	silence := min(max(minSilence, d.printed.Sub(d.started)/2), maxSilence)
+	if d.opts.Live || d.closed || now.Sub(d.printed) < silence {
 		return ""
 	}
-	d.noticed = now
+
+	if news := d.routine(); news != "" || d.wait == "" {
+		return news
+	}
 	return d.line(Info, fmt.Sprintf("still waiting for %s (%s)", d.wait, Elapsed(now.Sub(d.waiting))))
 }
 
@@ -265,6 +293,9 @@ func (d *Display) mark(level Level) string {
 func (d *Display) update(stay string) {
 	if d.closed {
 		return
+	}
+	if stay != "" {
+		d.printed = d.opts.Now()
 	}
 	if !d.opts.Live || d.opts.Quiet {
 		if stay != "" {

@@ -47,11 +47,11 @@ func TestPlain(t *testing.T) {
 	d.Wait("main-1 to boot")
 	c.add(2 * time.Second)
 	d.tick() // too short to be printed
-	c.add(time.Second)
+	c.add(8 * time.Second)
 	d.tick()
 	c.add(time.Second)
 	d.tick() // it was just printed
-	c.add(15 * time.Second)
+	c.add(9 * time.Second)
 	d.tick()
 	d.Print(Warn, "two\nlines")
 	d.Print(Bad, "main-1 is gone")
@@ -61,12 +61,12 @@ func TestPlain(t *testing.T) {
 	want := `15:04:05 Creating stack local
 15:04:05 creating network
 15:04:06 building image
-15:04:09 still waiting for main-1 to boot (3.0s)
-15:04:25 still waiting for main-1 to boot (19s)
-15:04:25 warning: two
+15:04:16 still waiting for main-1 to boot (10s)
+15:04:26 still waiting for main-1 to boot (20s)
+15:04:26 warning: two
          lines
-15:04:25 error: main-1 is gone
-15:04:25 Created stack local in 20s
+15:04:26 error: main-1 is gone
+15:04:26 Created stack local in 21s
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)
@@ -80,12 +80,50 @@ func TestPlainLogShowsACountdown(t *testing.T) {
 	d := New(&b, Options{Now: c.Now, Every: never})
 	for _, what := range []string{"main-1", "main-2", "main-3", "slots: 100", "slots: 90", "slots: 80", "slots: 70"} {
 		d.Wait(what)
-		c.add(time.Second)
+		c.add(2 * time.Second)
 		d.tick()
 	}
 	d.Close()
-	if got, want := b.String(), "15:04:11 still waiting for slots: 80 (3.0s)\n"; got != want {
+	if got, want := b.String(), "15:04:15 still waiting for slots: 90 (4.0s)\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestLongWorkNeedsFewLines(t *testing.T) {
+	t.Parallel()
+	var b bytes.Buffer
+	c := newClock()
+	d := New(&b, Options{Now: c.Now, Every: never})
+	show := func(web, jobs string, seconds int) {
+		d.Rows(nil, []Row{{Key: "web", Line: web, Routine: true}, {Key: "jobs", Line: jobs, Routine: true}})
+		for range seconds {
+			c.add(time.Second)
+			d.tick()
+		}
+	}
+
+	d.Start("Deploying")
+	d.Wait("web")
+	show("web 0/2", "jobs 0/1", 5)
+	show("web 1/2", "jobs 1/1", 235)
+	show("web 2/2", "jobs 1/1", 1)
+	d.Done("Deployed")
+	d.Close()
+
+	const want = `15:04:05 Deploying
+15:04:15 web 1/2; jobs 1/1
+15:04:25 still waiting for web (20s)
+15:04:35 still waiting for web (30s)
+15:04:50 still waiting for web (45s)
+15:05:13 still waiting for web (1m08s)
+15:05:47 still waiting for web (1m42s)
+15:06:38 still waiting for web (2m33s)
+15:07:38 still waiting for web (3m33s)
+15:08:06 web 2/2
+15:08:06 Deployed in 4m01s
+`
+	if diff := cmp.Diff(want, b.String()); diff != "" {
+		t.Error(diff)
 	}
 }
 

@@ -70,6 +70,7 @@ func (s *Session) bindStack(cmd *cobra.Command) error {
 	if err := s.bindSelectedStack(cmd); err != nil {
 		return err
 	}
+	s.bindOnlyStack(cmd)
 
 	file := s.accessFiles()[s.Global.Stack]
 	if file == "" || s.projectFolder() == "" || !cmdutil.Controllers.In(cmd) || s.isAdmin(file) {

@@ -20,6 +20,7 @@ import (
 type GlobalOptions struct {
 	Stack    string
 	Selected string // the stack without flag and environment; set by bind
+	Implied  bool   // Stack is only used because the project has no other, and may be that of production
 	Dir      string
 	Access   string // file from `access grant`, used instead of the stack's state
 	App      string // whose services the command is about; "" for those of the stack's owner
@@ -75,6 +76,7 @@ func bindEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 // Bind completes the global flags from the environment and sets the selected stack.
 func (s *Session) Bind(cmd *cobra.Command) error {
 	s.Global.Selected = DefaultStack
+	s.Global.Implied = false
 	s.Running = cmd.CommandPath()
 	s.Variables = Variables{opened: &sync.Map{}}
 
@@ -137,9 +139,27 @@ func (s *Session) bindSelectedStack(cmd *cobra.Command) error {
 	}
 
 	s.Global.Selected = selected[key]
-	if !cmd.Root().PersistentFlags().Changed("stack") && s.Getenv("DEVCTL_STACK") == "" {
+	if !s.namesStack(cmd) {
 		s.Global.Stack = s.Global.Selected
 		s.whyNoStack = mistakes
 	}
 	return nil
+}
+
+// namesStack reports whether the flag or the environment chooses the stack.
+func (s *Session) namesStack(cmd *cobra.Command) bool {
+	return cmd.Root().PersistentFlags().Changed("stack") || s.Getenv("DEVCTL_STACK") != ""
+}
+
+// bindOnlyStack uses the only stack of a project, if the command would otherwise ask for a default that does not exist. That does
+// not select it, so the commands in hints still name it.
+func (s *Session) bindOnlyStack(cmd *cobra.Command) {
+	if s.namesStack(cmd) || s.Global.Stack != DefaultStack || s.InApp() {
+		return
+	}
+	_, names, _ := s.Stacks() // the code that needs a stack reports the error
+	if len(names) == 1 && names[0] != DefaultStack && !s.Exists(DefaultStack) {
+		s.Global.Stack = names[0]
+		s.Global.Implied = true
+	}
 }

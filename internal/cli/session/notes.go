@@ -32,10 +32,26 @@ func (s *Session) SayNewNotes(spec *stacks.Spec, all bool) (deployed func()) {
 	}
 	present := s.sayNotes(spec, known)
 
-	return func() {
-		if !slices.Equal(present, known) && os.MkdirAll(filepath.Dir(file), 0o700) == nil {
-			_ = jsonfile.Write(file, present) // at worst, the notes are repeated
-		}
+	return func() { remember(file, known, present) }
+}
+
+// SaidBefore returns the texts that the last call on this machine had for a subject of a stack, and remembers these instead.
+func (s *Session) SaidBefore(stack, subject string, texts []string) (before []string) {
+	record, err := s.Record(stack)
+	if err != nil {
+		return nil
+	}
+	file := record + "." + subject
+
+	_ = jsonfile.Read(file, &before) // there may be none
+	remember(file, before, texts)
+	return before
+}
+
+// remember stores what was said, if it differs from what the file has.
+func remember(file string, before, now []string) {
+	if !slices.Equal(now, before) && os.MkdirAll(filepath.Dir(file), 0o700) == nil {
+		_ = jsonfile.Write(file, now) // at worst, it is repeated
 	}
 }
 

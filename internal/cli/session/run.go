@@ -194,6 +194,9 @@ type RunView struct {
 func (v *RunView) Event(e engine.Event) {
 	verb, changes := verbs[e.Op]
 	what := resources.Noun(e.Type, e.Name)
+	if e.Op == engine.OpDelete && resources.Kind(e.Type) == "Password" { // only the state has it
+		changes = false
+	}
 
 	switch e.Kind {
 	case engine.KindStarted:

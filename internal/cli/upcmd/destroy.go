@@ -56,6 +56,9 @@ changes other stacks. Cached images are kept for the next "up", unless you use -
 		Annotations: cmdutil.Needs(cmdutil.State),
 		Args:        cmdutil.Exactly(),
 		RunE: sess.Asking(func(cmd *cobra.Command, _ []string) error {
+			if sess.Global.Implied && sess.Global.Yes {
+				return cmdutil.Usagef(cmd, "with --yes, name the stack to destroy: add -s %s", sess.Global.Stack)
+			}
 			return runDestroy(cmd.Context(), sess, opts)
 		}),
 	}

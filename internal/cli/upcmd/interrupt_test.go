@@ -83,6 +83,22 @@ func TestEngineRepeatsNoInterrupt(t *testing.T) {
 	}
 }
 
+func TestDeletedPasswordsAreNotListed(t *testing.T) {
+	t.Parallel()
+	w := clitest.NewWorld(t)
+	show := w.Session.Display()
+	view := session.RunView{Show: show, Busy: map[string]engine.Event{}}
+	for _, resource := range [][2]string{{"pki:Password", "redis-app"}, {"local:Network", "network"}} {
+		view.Event(clitest.Event(engine.KindStarted, engine.OpDelete, resource[0], resource[1]))
+		view.Event(clitest.Event(engine.KindFinished, engine.OpDelete, resource[0], resource[1]))
+	}
+	show.Close()
+
+	if got := w.Err.String(); strings.Contains(got, "password") || !strings.Contains(got, "deleted network") {
+		t.Errorf("it prints:\n%s", got)
+	}
+}
+
 // TestInterruptedWhileItChecks checks that an early interrupt at least prints how to start the run again.
 func TestInterruptedWhileItChecks(t *testing.T) {
 	t.Parallel()

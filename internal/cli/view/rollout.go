@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"devctl/api"
 	"devctl/internal/base/lists"
@@ -23,6 +24,7 @@ type Rollout struct {
 	style output.Style
 	spec  *stacks.Spec        // nil if the command reads none
 	logs  map[string][]string // the last lines of each service, which are already printed
+	begun time.Time           // of the first status
 }
 
 // NewRollout returns a Rollout that has shown nothing yet.
@@ -49,15 +51,23 @@ func (r *Rollout) Event(e api.Event) {
 
 // Status shows how far the deployment is.
 func (r *Rollout) Status(st api.Status) {
+	r.begun = cmp.Or(r.begun, r.show.Now())
 	var rows []progress.Row
 	for _, s := range st.Services {
 		if s.Trigger != nil && !s.Trigger.Once() {
 			continue
 		}
-		r.printLog(s)
+		routine := !r.show.ShowsDetails() && !r.needsAttention(s)
+		if !routine {
+			r.printLog(s)
+		}
+
 		state, note := ServiceProgress(s), pendingCause(s)
 		line := strings.TrimSuffix(s.Name+" "+state+": "+note, ": ")
-		rows = append(rows, progress.Row{Key: "service " + s.Name, Cells: []string{s.Name, state, note}, Line: line, Essential: true})
+		rows = append(rows, progress.Row{
+			Key: "service " + s.Name, Cells: []string{s.Name, state, note}, Line: line,
+			Essential: true, Routine: routine,
+		})
 	}
 	if r.spec == nil || !r.show.ShowsDetails() {
 		r.show.Rows(nil, rows)
@@ -71,6 +81,19 @@ func (r *Rollout) Status(st api.Status) {
 	}
 	r.show.Rows(header, nodes)
 	r.show.Wait(WaitingFor(r.spec, st))
+}
+
+// usualStart is how long an instance may start before its log is worth reading.
+const usualStart = 20 * time.Second
+
+// needsAttention reports whether the instance that a service waits for has failed, or has a log that is worth reading now.
+func (r *Rollout) needsAttention(s api.ServiceStatus) bool {
+	u := s.Pending
+	if u == nil {
+		return false
+	}
+	hasLog := u.Message != "" && u.Message != u.Cause
+	return u.Failed() || u.Crashes > 0 || hasLog && (s.Trigger != nil || r.show.Now().Sub(r.begun) >= usualStart)
 }
 
 // printLog prints the new lines of the instance that a service waits for.

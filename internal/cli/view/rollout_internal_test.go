@@ -1,9 +1,12 @@
 package view
 
 import (
+	"io"
 	"testing"
+	"time"
 
 	"devctl/api"
+	"devctl/internal/cli/progress"
 )
 
 func TestWaitNamesWhatComesFirst(t *testing.T) {
@@ -29,5 +32,20 @@ func TestCauseOfAStartingInstance(t *testing.T) {
 	got := pendingCause(api.ServiceStatus{Name: "web", Instances: 2, Ready: 1, Pending: starting})
 	if want := "the next instance does not listen on port 80 yet"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestLogOfSlowStartNeedsAttention(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	show := progress.New(io.Discard, progress.Options{Now: func() time.Time { return now }})
+	defer show.Close()
+
+	web := api.ServiceStatus{Name: "web", Pending: &api.UnitStatus{Active: "activating", Message: "booting"}}
+	for waited, want := range map[time.Duration]bool{time.Second: false, time.Minute: true} {
+		r := Rollout{show: show, begun: now.Add(-waited)}
+		if got := r.needsAttention(web); got != want {
+			t.Errorf("after %s: got %v", waited, got)
+		}
 	}
 }

@@ -209,7 +209,11 @@ func followsRollback(t *testing.T, b *browser.Browser) {
 	v.page("deployments", "#2 current")
 
 	first := s.history.Releases[0].Services
-	v.locked(func() { s.history.Services = first })
+	v.locked(func() {
+		s.history.Services = first
+		s.status.Settled = false
+	})
+	v.Shows("#3 rolling out")
 	v.Has("[aria-label='Roll back to release 2']")
 	if text := v.Shows(); strings.Contains(text, "current") {
 		t.Errorf("during the rollback, it shows:\n%s", text)

@@ -19,6 +19,8 @@ func resumesLogs(t *testing.T, b *browser.Browser) {
 
 	v.Fill("[type=search]", "absent")
 	v.Shows("No match in the last 81 lines, since ")
+	v.Eval("[...document.querySelectorAll('button')].find((b) => b.textContent === 'Pause').click()")
+	v.Shows("Press Follow to search newer ones.")
 }
 
 func searchesNewLines(t *testing.T, b *browser.Browser) {

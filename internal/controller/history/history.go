@@ -230,7 +230,8 @@ func changesBetween(before, after []api.Service) (out []api.ServiceChange) {
 		case b == nil:
 			out = append(out, api.ServiceChange{Service: name, Action: "removes"})
 		default:
-			out = append(out, api.ServiceChange{Service: name, Action: "changes", Details: differences(*a, *b)})
+			variables := lists.Union(differingKeys(a.Environment, b.Environment), differingKeys(a.Process.Texts, b.Process.Texts))
+			out = append(out, api.ServiceChange{Service: name, Action: "changes", Details: differences(*a, *b), Variables: variables})
 		}
 	}
 	return out

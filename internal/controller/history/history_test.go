@@ -17,7 +17,10 @@ func TestChangesBetween(t *testing.T) {
 		{Name: "new", Image: "new:1"}, {Name: "same", Control: api.Control{Restarted: "1"}},
 	}
 	want := []api.ServiceChange{
-		{Service: "db", Action: "changes", Details: []string{"environment: EMPTY", "image: another version of postgres:17", "instances: 1 → 2"}},
+		{
+			Service: "db", Action: "changes", Variables: []string{"EMPTY"},
+			Details: []string{"environment: EMPTY", "image: another version of postgres:17", "instances: 1 → 2"},
+		},
 		{Service: "new", Action: "adds", Details: []string{"image: new:1"}},
 		{Service: "old", Action: "removes"},
 	}

@@ -117,12 +117,13 @@ func (j journalChoice) patterns(s state.State) ([]string, error) {
 	return nil, kind.Refuse(http.StatusNotFound, "`devctl service list` shows all.", "there is no service %.80q", j.service)
 }
 
-// nodes returns the nodes to ask, and all live ones. What runs nowhere now may have run on any of them.
+// nodes returns the nodes to ask, and all live ones. A service may have run on any node for services, and a unit that runs
+// nowhere now on any node.
 func (j journalChoice) nodes(s state.State) (wanted, live []string) {
 	runs := map[string]bool{}
-	for _, a := range s.Assignments {
-		if j.service != "" && a.Service == j.service && !a.Once() {
-			runs[a.Node] = true
+	for _, n := range s.Nodes {
+		if j.service != "" && (n.Role != api.RoleMain || n.Works) {
+			runs[n.Name] = true
 		}
 	}
 	for node, reported := range s.Units {

@@ -14,12 +14,12 @@ import (
 func TestJournalNodes(t *testing.T) {
 	t.Parallel()
 	s := state.State{
-		Nodes:       []api.NodeRecord{{Name: "a"}, {Name: "b"}},
+		Nodes:       []api.NodeRecord{{Name: "a"}, {Name: "b"}, {Name: "main", Role: api.RoleMain}},
 		Assignments: []api.Assignment{{Node: "a", Service: "web"}, {Node: "lost", Service: "web"}},
 		Units:       map[string]map[string]api.UnitStatus{"b": {"etcd.service": {}}},
 	}
 	for choice, want := range map[journalChoice]string{
-		{service: "web"}: "[a]", {service: "task"}: "[a b]", {unit: "etcd.service"}: "[b]",
+		{service: "web"}: "[a b]", {unit: "old.service"}: "[a b main]", {unit: "etcd.service"}: "[b]",
 		{service: "web", node: "b"}: "[b]", {node: "lost"}: "[]",
 	} {
 		if got, _ := choice.nodes(s); fmt.Sprint(got) != want {

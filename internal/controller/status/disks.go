@@ -122,7 +122,11 @@ func (d fullDisk) parts(s state.State) []diskPart {
 		return nil
 	}
 
-	search := fmt.Sprintf("find the other files: devctl exec %s -- du -xh --threshold=100M /", d.nodes[0])
+	var search string
+	if plainName.MatchString(d.Folder) { // du stays on one file system, so it must start at the mount point of this one
+		const text = "find the other files: devctl exec %s -- sh -c 'du -xh --threshold=100M $(stat -c %%m %s)'"
+		search = fmt.Sprintf(text, d.nodes[0], d.Folder)
+	}
 	all := []diskPart{{name: "other files", shrink: search, size: d.Used}}
 	for _, reported := range d.Parts {
 		p := describePart(s, d.nodes[0], reported)

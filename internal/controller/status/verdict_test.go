@@ -165,7 +165,8 @@ func TestVerdict(t *testing.T) {
 				}}
 			}
 		}, verdict: api.VerdictDegraded, first: "the disk of worker-1, worker-2 is nearly full: 1.0 GiB of 20.0 GiB free in " +
-			"/var/lib/devctl (images 10.0 GiB, other files 7.0 GiB, other volumes 2.0 GiB); find the other files"},
+			"/var/lib/devctl (images 10.0 GiB, other files 7.0 GiB, other volumes 2.0 GiB); find the other files: " +
+			"devctl exec worker-1 -- sh -c 'du -xh --threshold=100M $(stat -c %m /var/lib/devctl)'"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

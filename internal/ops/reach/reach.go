@@ -61,6 +61,9 @@ type Hosts struct {
 	Kept     bool           // the controllers create its DNS records
 	Hosted   bool           // it runs on the user's own servers, whose hosting company may have a firewall
 	Balanced bool           // a load balancer is in front of it, whose address only DNS knows
+
+	// DNS, unless nil, gets the problem of each host that was looked up. That is "" if the host leads to the stack.
+	DNS map[string]string
 }
 
 // finding is why a host does not work. The zero value means that it does.
@@ -69,6 +72,8 @@ type finding struct {
 	patience time.Duration // how long waiting may help
 	lagging  bool          // the proxies may not have the latest certificate yet
 	failed   bool          // the problem is the issuer's, from an earlier order
+	resolved bool          // DNS leads to the stack
+	inDNS    bool          // the problem is that it does not
 }
 
 // Await waits while that can help one of the URLs. It returns the problems that are left. st is the latest status,
@@ -157,6 +162,16 @@ func (h Hosts) visitAll(ctx context.Context, st api.Status, hosts []string) []fi
 		visits.Go(func() { all[i] = h.visit(ctx, st, host) })
 	}
 	visits.Wait()
+
+	for i, one := range all {
+		switch {
+		case h.DNS == nil:
+		case one.inDNS:
+			h.DNS[hosts[i]] = one.problem
+		case one.resolved:
+			h.DNS[hosts[i]] = ""
+		}
+	}
 	return all
 }
 
@@ -166,13 +181,18 @@ func (h Hosts) visit(ctx context.Context, st api.Status, host string) finding {
 			return found
 		}
 	}
+
+	var found finding
 	switch problem := h.checkDNS(ctx, host); {
 	case h.Kept && problem != "":
-		return finding{problem: problem, patience: proxyPatience}
-	case h.Kept || problem != "":
-		return finding{problem: problem}
+		return finding{problem: problem, patience: proxyPatience, inDNS: true}
+	case problem != "":
+		return finding{problem: problem, inDNS: true}
+	case !h.Kept:
+		found = h.checkHTTPS(ctx, st, host)
 	}
-	return h.checkHTTPS(ctx, st, host)
+	found.resolved = true
+	return found
 }
 
 func (h Hosts) checkHTTPS(ctx context.Context, st api.Status, host string) finding {

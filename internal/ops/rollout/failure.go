@@ -62,11 +62,24 @@ func (s *settling) notReady(err error) error {
 		return &ops.NextError{Err: errors.New(text.String()), Next: next, Commands: commands}
 	}
 
+	if task, found := lists.Find(s.last.Within("").Services, stillRuns); found && errors.Is(err, context.DeadlineExceeded) {
+		fmt.Fprintf(&text, ", because %s still runs. The deployment continues when that has ended", task.Name)
+		if limit := time.Duration(task.Trigger.Timeout) * time.Second; limit > 0 {
+			fmt.Fprintf(&text, ", for which it has %s (x-devctl.timeout)", limit)
+		}
+		return ops.WithNext(errors.New(text.String()), "%s follows it, and %s waits again", "logs "+task.Name+" -f", "deploy")
+	}
+
 	items, more := unfinished(s.last)
 	for _, item := range items {
 		text.WriteString("\n  " + indent(item))
 	}
 	return ops.WithNext(errors.New(text.String()), "%s shows more, and %s tries again", more, "deploy")
+}
+
+// stillRuns reports whether a service is a task that a deployment waits for, such as a migration, and is at work.
+func stillRuns(s api.ServiceStatus) bool {
+	return s.Trigger.Once() && !s.Done && s.Pending != nil && s.Pending.Active == "activating" && !s.Pending.Failed() && s.Pending.Crashes == 0
 }
 
 // unanswered returns the error of a deployment whose controllers have stopped answering. Their last status is too old
@@ -173,7 +186,7 @@ func unfinished(st api.Status) (items []string, more string) {
 
 	for _, c := range st.Conditions {
 		service, _ := lists.Find(st.Services, func(s api.ServiceStatus) bool { return c.About == api.AboutService && s.Name == c.Subject })
-		if !foreign(service) && !unready[[2]string{c.Node, c.Unit}] && c.Code != api.CodeStopKilled { // that stop has ended
+		if !foreign(service) && !service.Stopped && !unready[[2]string{c.Node, c.Unit}] && c.Code != api.CodeStopKilled { // that stop has ended
 			items = append(items, c.String())
 		}
 	}

@@ -29,14 +29,15 @@ func (f Folder) lines(ctx context.Context, args ...string) []string {
 func (f Folder) Head(ctx context.Context) api.Commit {
 	changes := make(chan string, 1)
 	go func() { changes <- f.git(ctx, "--no-optional-locks", "status", "--porcelain", "--untracked-files=no") }()
-	commit, tree, _ := strings.Cut(f.git(ctx, "log", "-1", "--no-show-signature", "--format=%H@%ct %T"), " ")
+	commit, rest, _ := strings.Cut(f.git(ctx, "log", "-1", "--no-show-signature", "--format=%H@%ct %T %s"), " ")
+	tree, subject, _ := strings.Cut(rest, " ")
 	head := owner.ParseCommit(commit)
 	dirty := <-changes != ""
 
 	if head == "" {
 		return api.Commit{}
 	}
-	return api.Commit{Hash: head.Hash(), Dirty: dirty, Time: head.Time().UTC(), Tree: tree}
+	return api.Commit{Hash: head.Hash(), Dirty: dirty, Time: head.Time().UTC(), Tree: tree, Subject: subject}
 }
 
 // Order compares the folder's head with another commit. It fetches nothing: if the clone is shallow or lacks that

@@ -26,7 +26,7 @@ func TestHead(t *testing.T) {
 	}
 	expect := func(when string, want api.Commit) {
 		got := workflows.Folder(dir).Head(t.Context())
-		if got.String() != want.String() || got.Hash != want.Hash || got.Time.IsZero() != (want.Hash == "") {
+		if got.String() != want.String() || got.Hash != want.Hash || got.Subject != want.Subject || got.Time.IsZero() != (want.Hash == "") {
 			t.Errorf("%s: got %q from %s, want %q", when, got, got.Time, want)
 		}
 	}
@@ -36,13 +36,13 @@ func TestHead(t *testing.T) {
 
 	write("compose.yaml", "first")
 	git("add", ".")
-	git("commit", "--message=first")
+	git("commit", "--message=Add a file\n\nIt is the first.")
 	hash := strings.TrimSpace(git("rev-parse", "HEAD"))
 	write("untracked", "")
-	expect("with an untracked file", api.Commit{Hash: hash})
+	expect("with an untracked file", api.Commit{Hash: hash, Subject: "Add a file"})
 
 	write("compose.yaml", "second")
-	expect("with a changed file", api.Commit{Hash: hash, Dirty: true})
+	expect("with a changed file", api.Commit{Hash: hash, Dirty: true, Subject: "Add a file"})
 }
 
 // team is a repository with the branch main, and its clones. All use the same name and address, and one clock.

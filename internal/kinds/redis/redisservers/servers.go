@@ -351,7 +351,7 @@ func (s state) checkServer(req api.RedisServer) error {
 			"%.3g MiB are too little memory for a Redis server, must be at least %d MiB", float64(req.Memory)/(1<<20), minServerMemory>>20)
 	case req.Replicas < 0 || req.Replicas > maxReplicas:
 		return kind.Refuse(http.StatusBadRequest, "",
-			"a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, maxReplicas)
+			"a Redis server cannot have %d replicas, only 0 to %d", req.Replicas, min(maxReplicas, s.mostReplicas()))
 	case s.Deployment == nil:
 		return kind.Refuse(http.StatusConflict, "Run `devctl up` first.", "nothing is deployed yet")
 	case s.Deployment.Facts().Disks && len(s.Deployment.Disks) == 0:

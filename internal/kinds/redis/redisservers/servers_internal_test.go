@@ -124,6 +124,24 @@ func TestDataOnRemovedNode(t *testing.T) {
 	}
 }
 
+func TestLogOfMemberThatJoinsIsNoProblem(t *testing.T) {
+	t.Parallel()
+	const log = "Connecting to MASTER 127.0.0.1:1\nConnection refused"
+	one := api.RedisServer{Name: "a"}
+	member := api.Assignment{Node: "worker-1", Unit: "app-a_redis-1.service", Service: one.Service(), Instance: &api.Instance{Number: 1}}
+	for sub, want := range map[string]string{"start-post": "it starts on worker-1", "auto-restart": log} {
+		d := api.Target{}
+		s := state{State: kind.State{
+			Deployment: &d.Deployment, Target: func() api.Target { return d },
+			Nodes: []api.NodeRecord{{Name: "worker-1"}}, Assignments: []api.Assignment{member},
+			Units: map[string]map[string]api.UnitStatus{"worker-1": {member.Unit: {Active: "activating", Sub: sub, Message: log}}},
+		}}
+		if got := s.serverStatus(one).Problem; got != want {
+			t.Errorf("%s: the problem is %q, want %q", sub, got, want)
+		}
+	}
+}
+
 func TestCheckEmpty(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {

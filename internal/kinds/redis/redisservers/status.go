@@ -86,6 +86,8 @@ func (s state) serverStatus(one api.RedisServer) api.RedisServerStatus {
 			if primary {
 				status.State = api.ServerRunning
 			}
+		case unit.Sub == "start-post": // it runs, and logs refused connections until it has found its primary
+			status.Problem = "it starts on " + a.Node
 		default:
 			status.Problem = cmp.Or(unit.Message, "it starts on "+a.Node)
 		}

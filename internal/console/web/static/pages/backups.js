@@ -15,8 +15,8 @@ const columns = {
   Taken: (backup) => ago(backup.time),
   Size: (backup) => html`<span class="unbroken">${bytes(backup.size)}</span>`,
   Parts: ({ parts = [], moreParts }) => several([...parts.map(partChip), ...(moreParts ? [`and ${moreParts} smaller`] : [])]),
-  Verified: ({ verification }) => {
-    if (!verification) return "never";
+  "Verified in full": ({ verification }) => { // a deletion only checks its own part
+    if (!verification) return "not yet";
     return verification.damage ? html`<${Problem} title="Damaged:" text=${verification.damage} />` : ago(verification.time);
   },
 };

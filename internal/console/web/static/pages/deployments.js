@@ -60,7 +60,16 @@ function RollBack({ history, release }) {
     && html`<${Action} role="operator" label="Roll back" title=${title} ...${question(history, release)} />`;
 }
 
-function Releases({ history }) {
+// RollingOut shows what a deployment changes, until it works and becomes a release.
+function RollingOut({ history }) {
+  const last = history.releases?.at(-1);
+  const changes = difference(last ?? {}, history);
+  return changes.length > 0 && html`
+    <p><strong>#${(last?.number ?? 0) + 1}</strong> <${Badge} state=${busy("rolling out")} /></p>
+    <${Changes} changes=${changes} />`;
+}
+
+function Releases({ history, settled }) {
   const current = currentRelease(history);
   const columns = {
     Release: (release) => html`
@@ -68,13 +77,14 @@ function Releases({ history }) {
       ${release === current && html`<${Badge} state=${ok("current")} />`} ${rollbackOf(release)}`,
     Deployed: (release) => ago(release.time),
     By: ({ user, caller }) => html`${user ?? none}<p><small>${caller}</small></p>`,
-    Commit: (release) => commitOf(release) ?? none,
+    Commit: (release) => html`${commitOf(release) ?? none}<p><small>${release.commit?.subject}</small></p>`,
     Changes: ({ changes, services }) => (changes ? html`<${Changes} changes=${changes} />` : outline(services)),
     Actions: may("operator") && ((release) => html`<${RollBack} history=${history} release=${release} />`),
   };
   const hint = "A deployment of your services becomes a release once it works.";
   return html`
     <${Card} title=${history.app && `App ${history.app}`}>
+      ${!settled && html`<${RollingOut} history=${history} />`}
       <${Table} rows=${history.releases?.toReversed()} columns=${columns} id=${(release) => release.number} empty="No releases" hint=${hint} />
     <//>`;
 }
@@ -86,5 +96,5 @@ export function Deployments({ stack: { settled, rollback } }) {
       <${Card} title="The last deployment was undone: ${rollback.service ?? shortUnit(rollback.unit)} failed on ${rollback.node}" tone="bad">
         <pre>${rollback.log}</pre>
       <//>`}
-    <${Loaded} feed=${releases}>${(all) => all.map((history) => html`<${Releases} key=${history.app} history=${history} />`)}<//>`;
+    <${Loaded} feed=${releases}>${(all) => all.map((history) => html`<${Releases} key=${history.app} history=${history} settled=${settled} />`)}<//>`;
 }

@@ -3,7 +3,7 @@ import { stackQueries } from "../data/prometheus.js";
 import { bytes, count, none, sum } from "../format.js";
 import { html } from "../html.js";
 import { Apps, Databases } from "../parts/apps.js";
-import { ago, Card, code, Facts, Loaded } from "../parts/basics.js";
+import { ago, Card, code, Facts, Loaded, prose } from "../parts/basics.js";
 import { Charts } from "../parts/charts.js";
 import { Conditions, Operations } from "../parts/conditions.js";
 import { Zones } from "../parts/zones.js";
@@ -32,7 +32,7 @@ export function Overview({ stack }) {
     Endpoint: code(stack.endpoint.address),
     "Next certificate expires": stack.certificate ? `${stack.certificate.expires.slice(0, 10)} (${stack.certificate.owner})` : none,
   };
-  for (const [name, rows] of Map.groupBy(stack.kinds ?? [], (row) => row.name)) facts[name] = rows.map((row) => html`<p>${row.text}</p>`);
+  for (const [name, rows] of Map.groupBy(stack.kinds ?? [], (row) => row.name)) facts[name] = rows.map((row) => html`<p>${prose(row.text)}</p>`);
   return html`
     <h1 class="unseen">Overview</h1>
     <${Conditions} of=${stack} />

@@ -13,7 +13,8 @@ function line({ id, time, node, text, problem }) {
     </div>`;
 }
 
-function noMatch(entries) {
+function noMatch(entries, paused) {
+  if (paused) return "No match in the lines before the pause. Press Follow to search newer ones.";
   const searched = `the last ${count(entries.length, "line")}, since ${dateAndTime(entries[0].time)}`;
   return `No match in ${searched}. The command "devctl logs" reads older ones.`;
 }
@@ -53,7 +54,7 @@ export function Journal({ source, title = "Logs", empty = "Waiting for lines…"
     <${Card} title=${title} tools=${tools}>
       ${error && html`<${Failure} title="Connecting again." error=${error} />`}
       <div class="journal" ref=${box} role="log" aria-live="off" aria-label="Log lines" tabindex="0" onScroll=${scrolled}>
-        ${rows.length > 0 ? rows : html`<p>${all?.length > 0 ? noMatch(all) : empty}</p>`}
+        ${rows.length > 0 ? rows : html`<p>${all?.length > 0 ? noMatch(all, paused) : empty}</p>`}
       </div>
     <//>`;
 }

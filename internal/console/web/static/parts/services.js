@@ -30,7 +30,7 @@ export const nextRun = (task) => task.nextRun && html`<${Until} time=${task.next
 // readiness counts the instances of a service. For a task, it says when that has worked and when it runs.
 export function readiness(service) {
   if (!service.trigger && service.stopped) return none;
-  if (!service.trigger) return `${service.ready} of ${service.instances}`;
+  if (!service.trigger) return `${Math.min(service.ready, service.instances)} of ${service.instances}`;
   return html`<p>Last success ${lastSuccess(service)}</p>${service.nextRun && html`<p><small>Next run ${nextRun(service)}</small></p>`}`;
 }
 
