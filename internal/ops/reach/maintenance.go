@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"devctl/api"
+	"devctl/internal/kinds/web/maintenancemode"
 	"devctl/internal/ops"
-	"devctl/internal/proxy/haproxy"
 )
 
 // MaintenanceAPI is the part of the controllers' API for maintenance mode.
@@ -32,7 +32,7 @@ func (m Maintenance) On(ctx context.Context, hosts []string, message string) (ch
 	hash := fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
 	mode, err := m.set(ctx, api.MaintenanceModeRequest{On: true, Hosts: hosts, Message: message, KeyHash: hash})
 	for _, host := range mode.Changed {
-		links = append(links, "https://"+host+haproxy.MaintenancePath+"?"+key)
+		links = append(links, maintenancemode.Link(host, key))
 	}
 	return mode.Changed, links, err
 }

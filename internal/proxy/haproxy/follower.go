@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -57,10 +58,25 @@ func (f *Follower) Follow(ctx context.Context) error {
 	}
 
 	removed, err := w.route(ctx, want)
+	f.tellOldWorkers(ctx, want)
 	if err == nil && w.deleteUnused(ctx, removed) {
 		f.settled = state
 	}
 	return err
+}
+
+// tellOldWorkers gives them the maintenance mode, because their idle connections may bring one more request. For all else,
+// they pass it on.
+func (f *Follower) tellOldWorkers(ctx context.Context, want Routing) {
+	file := path.Join(path.Dir(f.File), path.Base(maintenanceFile))
+	entries, servesHosts := want.Maps[file]
+	if !servesHosts {
+		return
+	}
+	old, _ := oldWorkers(ctx, f.Socket)
+	for _, w := range old {
+		_ = w.setEntries(ctx, file, entries) // it may have ended, or lack the map
+	}
 }
 
 // route adds before it removes, so no backend is empty in between. It returns the servers that get no more clients.

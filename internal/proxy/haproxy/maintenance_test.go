@@ -29,13 +29,16 @@ func TestMaintenanceMode(t *testing.T) {
 			t.Errorf("%s %s: got %q, want %s with %q", method, url, got, status, text)
 		}
 	}
-	expect(c, "GET", "https://shop.test/", "200", "shop")
+	idle := r.oldClient()
+	expect(idle, "GET", "https://shop.test/", "200", "shop")
+	r.reloadAgain(t, f)
 
 	hash := fmt.Sprintf("%x", sha256.Sum256([]byte("KEY")))
 	page := api.MaintenancePage{KeyHash: hash}
 	told := api.MaintenancePage{KeyHash: hash, Message: "Größe <b>&</b>  %[src]; ${secret:x}\nquit"}
 	f.Maintenance = Maintenance{"shop.test": told, "blog.test": page, "*.w.test": page}
 	r.change(t, f)
+	expect(idle, "POST", "https://shop.test/order", "503", "")
 	for _, when := range []string{"while it runs", "after a reload"} {
 		t.Log(when)
 		expect(c, "GET", "https://shop.test/", "503", "<p>Größe &lt;b&gt;&amp;&lt;/b&gt;  %[src]; ${secret:x} quit</p>")

@@ -19,6 +19,11 @@ var Kind = kind.Kind{Keeper: newKeeper, Health: kind.Health{Status: status}}
 // Row is the name of its row in the status.
 const Row = "maintenance mode"
 
+// Link returns the URL with which a browser gets past the page of a hostname.
+func Link(host, teamKey string) string {
+	return "https://" + host + haproxy.MaintenancePath + "?" + teamKey
+}
+
 const key kind.Key[pages] = api.KeyRoot + "maintenance-mode"
 
 // pages are in the order in which users have switched them on. A later one wins.
