@@ -98,4 +98,3 @@ func TestLackingVariablesStop(t *testing.T) {
 		}
 	})
 }
-
