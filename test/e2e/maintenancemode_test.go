@@ -37,7 +37,7 @@ func maintenanceMode(t *testing.T, s *stack) {
 		t.Errorf("deploy takes the page for errors:\n%s", said)
 	}
 	expectPage()
-	if err := s.printed(t, "visitors of "+host+" get status 503", "status"); err != nil {
+	if err := s.printed(t, "get status 503 at "+host, "status"); err != nil {
 		t.Error(err)
 	}
 

@@ -52,8 +52,9 @@ func (m Maintenance) set(ctx context.Context, req api.MaintenanceModeRequest) (a
 	defer cancel()
 	for len(mode.Waiting) > 0 {
 		if !m.Stack.Pause(ctx, pause) {
-			const text = "the change is stored, but the proxy on %s has not followed yet: %w\nSee why with `devctl status`."
-			return mode, fmt.Errorf(text, strings.Join(mode.Waiting, ", "), context.Cause(ctx))
+			nodes := strings.Join(mode.Waiting, ", ")
+			err := fmt.Errorf("the change is stored, but the proxy on %s has not followed yet: %w", nodes, context.Cause(ctx))
+			return mode, ops.WithNext(err, "%s shows why", "status")
 		}
 		if latest, err := m.API.MaintenanceMode(ctx); err == nil { // another controller may answer next time
 			mode.Waiting = latest.Waiting

@@ -62,7 +62,7 @@ func TestCatchUp(t *testing.T) {
 
 func TestNextArchive(t *testing.T) {
 	t.Parallel()
-	for _, last := range []string{Waiting, backup.Name(hour(1)), backup.Name(hour(5)), backup.Name(hour(9))} {
+	for _, last := range []string{api.NoArchive, backup.Name(hour(1)), backup.Name(hour(5)), backup.Name(hour(9))} {
 		if next := nextArchive(last, hour(5)); next <= last {
 			t.Errorf("%s follows %s", next, last)
 		}

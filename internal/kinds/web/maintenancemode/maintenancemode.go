@@ -16,9 +16,6 @@ import (
 // Kind has no units.
 var Kind = kind.Kind{Keeper: newKeeper, Health: kind.Health{Status: status}}
 
-// Row is the name of its row in the status.
-const Row = "maintenance mode"
-
 // Link returns the URL with which a browser gets past the page of a hostname.
 func Link(host, teamKey string) string {
 	return "https://" + host + haproxy.MaintenancePath + "?" + teamKey
@@ -113,8 +110,8 @@ func hostsIn(m haproxy.Maintenance) []string { return slices.Sorted(maps.Keys(m)
 
 func status(v kind.View) (st kind.Status) {
 	if hosts := hostsIn(key.In(v.Values).byHost(v.Deployment)); len(hosts) > 0 {
-		text := "visitors of " + strings.Join(hosts, ", ") + " get status 503 until `devctl maintenance off`"
-		st.Rows = []api.KindStatus{{Name: Row, Text: text}}
+		text := "get status 503 at " + strings.Join(hosts, ", ") + ", until `devctl maintenance off`"
+		st.Rows = []api.KindStatus{{Name: "visitors", Text: text}}
 	}
 	return st
 }
