@@ -82,7 +82,7 @@ func TestLatestKeys(t *testing.T) {
 	s, place := controllertest.WholeState(), &lastKeys{}
 	keepers := kinds.Keepers(kind.Controller{Log: slog.New(slog.DiscardHandler)})
 	l := &Taker{Term: &store.Term{Store: &store.Store{Keepers: keepers}}, Places: Places{Snapshots: place}}
-	if err := l.SaveLatest(s); err != nil || len(place.Values) != 1 || place.Values[kind.Backups.String()] == "" {
+	if err := l.SaveLatest(s); err != nil || len(place.Values) != 2 || place.Values[kind.Backups.String()] == "" { // and the maintenance mode
 		t.Errorf("before the first server it stores %+v: %v", place.Latest, err)
 	}
 	s.Secrets = map[string]string{api.SecretServers: "secret"}
@@ -95,7 +95,7 @@ func TestLatestKeys(t *testing.T) {
 	}
 	got := strings.ReplaceAll(strings.Join(slices.Sorted(maps.Keys(place.Values)), " "), "/devctl/v1/", "")
 	want := "assignments/w/app-cache_redis-1.service assignments/w/sentinel.service assignments/w/services-proxy.service " +
-		"backups secrets/app-_redis servers volumes/cache_redis volumes/cache_redis-12"
+		"backups maintenance-mode secrets/app-_redis servers volumes/cache_redis volumes/cache_redis-12"
 	if got != want || !json.Valid([]byte(place.Values[discovery.AssignmentKey("w", "sentinel.service")])) {
 		t.Errorf("it stores %v, want %s", place.Values, want)
 	}
