@@ -368,8 +368,11 @@ func (c *Client) postFile(ctx context.Context, path string, open func() (io.Read
 			return err
 		}
 		defer file.Close()
+		if file != http.NoBody { // with a body that it never reads, a controller would not notice that the client leaves
+			file = ownFile{file}
+		}
 
-		resp, err := c.stream(ctx, endpoint, http.MethodPost, path, contentFile, ownFile{file})
+		resp, err := c.stream(ctx, endpoint, http.MethodPost, path, contentFile, file)
 		if unread, ok := errors.AsType[unreadFile](err); ok { // another controller would not help
 			return unread.error
 		} else if err == nil {

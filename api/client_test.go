@@ -226,6 +226,28 @@ func TestAFileThatCannotBeReadIsSentOnce(t *testing.T) {
 	}
 }
 
+func TestARestoreOfAStoredBackupEndsWithItsClient(t *testing.T) {
+	t.Parallel()
+	ca := newAuthority(t)
+	ctx, leave := context.WithCancel(t.Context())
+	noticed := make(chan bool)
+	address := ca.serve(t, func(_ http.ResponseWriter, r *http.Request) {
+		leave()
+		select {
+		case <-r.Context().Done():
+			noticed <- true
+		case <-time.After(time.Minute):
+			noticed <- false
+		}
+	})
+	c := NewClient([]string{address}, ca.client)
+	defer c.Close()
+
+	if err := c.RestoreOverServer(ctx, "backup", SavedServer{Name: "cache"}, nil); err == nil || !<-noticed {
+		t.Errorf("the client ends with %v, and the controller continues", err)
+	}
+}
+
 func TestCallWithoutDeadlineGivesUp(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
