@@ -24,10 +24,17 @@ var (
 	defaultLine = regexp.MustCompile(`(?m)^user default .*\n`)
 )
 
+// waitingUser is the line for clients without a login while they must wait.
+const waitingUser = "user default reset off nopass sanitize-payload ~* &* +@all\n"
+
 // Gate returns the result of Files with this access. A member that starts with less than full access takes no clients without a
 // login, because their user needs its rights to read the log.
 func (access Access) Gate(files []api.File) []api.File {
-	anonymous := defaultUser(isOpen(files) && access == FullAccess)
+	anonymous := defaultUser(isOpen(files))
+	if isOpen(files) && access != FullAccess {
+		anonymous = waitingUser
+	}
+
 	files = slices.Clone(files)
 	for i := range files {
 		content := appRules.ReplaceAllLiteralString(files[i].Content, clientRules+string(access)+"\n")

@@ -12,8 +12,9 @@ import (
 )
 
 // renewable matches comments and what Renew can change: passwords, the access of clients, and the address for them.
-var renewable = regexp.MustCompile(`(?m)( #[0-9a-f]{64})+| -@write| -@read|^user default .*$|^masterauth .*$|^#.*\n|^` +
-	announceHost + ` .*\n|^` + endpointType + ` .*\n`)
+// The rights of a default user that stays disabled only matter at a start.
+var renewable = regexp.MustCompile(`(?m)( #[0-9a-f]{64})+| -@write| -@read| (on|off) nopass .*$|^user default reset off sanitize.*$|` +
+	`^masterauth .*$|^#.*\n|^` + announceHost + ` .*\n|^` + endpointType + ` .*\n`)
 
 // Renews reports whether a running member can get the new version of its file without a restart.
 func Renews(before, after string) bool {
