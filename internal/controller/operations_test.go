@@ -180,7 +180,7 @@ func (s *dataStack) followConditions(t *testing.T) {
 			wantWrites(t, "the last backup", s.acknowledged.Load(), slices.Collect(maps.Keys(saved)))
 			_, _ = cli.CancelBackup(t.Context()) // or the next round does
 		}
-		if len(st.Operations) > 0 || len(st.Backups.Missing()) > 0 {
+		if len(st.Operations) > 0 || st.Backups.Restore.Running() || len(st.Backups.Missing()) > 0 { // a restore outlasts its drop
 			return fmt.Errorf("these are left: %+v, and the backup lacks %+v", st.Operations, st.Backups.Missing())
 		}
 		return nil
